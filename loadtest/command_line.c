@@ -68,8 +68,8 @@ static bool read_endpoint(struct parser *parser, const char *text)
     bool is_known = is_tcp || is_https || strncmp(text, "http://", 7) == 0;
     const char *host = is_known ? strstr(text, "//") + 2 : text;
     const int host_bytes = address_split(host).host_bytes;
-    struct address address = {0};
-    struct error why = {0};
+    struct address address = {};
+    struct error why = {};
     if (!is_known || host_bytes >= PLAN_ADDRESS_BYTES ||
         !address_read("", host, &address, &why)) {
         error_add(&why,
@@ -132,7 +132,7 @@ static bool read_mix(struct parser *parser, const char *value)
     while (next_item(&value, item)) {
         char *equals = strchr(item, '=');
         uint64_t share = 1;
-        if (equals != NULL) {
+        if (equals != nullptr) {
             *equals = '\0';
         }
         uint32_t kind = 0;
@@ -140,7 +140,7 @@ static bool read_mix(struct parser *parser, const char *value)
             kind++;
         }
         if (kind == OPERATION_KINDS ||
-            (equals != NULL && !read_number(equals + 1, 1000000, &share))) {
+            (equals != nullptr && !read_number(equals + 1, 1000000, &share))) {
             return refuse(
                 parser, item,
                 "expected shares of put, get, local, delete, cas, list, connect: "
@@ -166,13 +166,13 @@ static bool read_sizes(struct parser *parser, const char *value)
     uint64_t min = 0;
     uint64_t max = 0;
     const char *dots = strstr(value, "..");
-    size_t bytes = dots == NULL ? strlen(value) : (size_t)(dots - value);
+    size_t bytes = dots == nullptr ? strlen(value) : (size_t)(dots - value);
     if (bytes >= sizeof item) {
         return refuse(parser, value, "too long");
     }
     memcpy(item, value, bytes);
     item[bytes] = '\0';
-    if (!read_size(item, &min) || !read_size(dots == NULL ? item : dots + 2, &max) ||
+    if (!read_size(item, &min) || !read_size(dots == nullptr ? item : dots + 2, &max) ||
         min < VALUE_ID_BYTES || max < min || max > LIMIT_VALUE_BYTES) {
         return refuse(parser, value, "expected 16 to 1572864 bytes, or MIN..MAX");
     }
@@ -184,7 +184,7 @@ static bool read_sizes(struct parser *parser, const char *value)
 /* uniform, zipf or zipf:EXPONENT */
 static bool read_distribution(struct parser *parser, const char *value)
 {
-    char *end = NULL;
+    char *end = nullptr;
     parser->plan->zipf_exponent = 0.99;
     if (strcmp(value, "uniform") == 0) {
         parser->plan->zipf_exponent = 0;
@@ -272,70 +272,70 @@ static const struct flag flags[] = {
     {"protocol", "NAME", "zeromq, http, or etcd's API: etcd (JSON), grpc [by endpoint]",
      FLAG_CUSTOM, 0, 0, 0, read_protocol},
     {"token-file", "FILE", "a file with the token for a secure cluster [CONSENS_TOKEN]",
-     TEXT(token_file), 0, 0, NULL},
+     TEXT(token_file), 0, 0, nullptr},
     {"ca", "FILE", "the cluster's ca.pem [CONSENS_CA]",
-     TEXT(ca_file), 0, 0, NULL},
+     TEXT(ca_file), 0, 0, nullptr},
     {"cert", "FILE", "a client certificate for https:// endpoints",
-     TEXT(certificate_file), 0, 0, NULL},
-    {"key", "FILE", "its private key", TEXT(key_file), 0, 0, NULL},
+     TEXT(certificate_file), 0, 0, nullptr},
+    {"key", "FILE", "its private key", TEXT(key_file), 0, 0, nullptr},
     {"clients", "N", "concurrent clients, one message in flight each [1]",
-     U32(clients), 1, PLAN_CLIENTS_MAX, NULL},
+     U32(clients), 1, PLAN_CLIENTS_MAX, nullptr},
     {"batch", "N", "operations per message, ZeroMQ only [1]",
-     U32(batch), 1, PLAN_BATCH_MAX, NULL},
+     U32(batch), 1, PLAN_BATCH_MAX, nullptr},
     {"threads", "N", "load generator threads [1]",
-     U32(threads), 1, PLAN_THREADS_MAX, NULL},
+     U32(threads), 1, PLAN_THREADS_MAX, nullptr},
     {"connections", "N", "ZeroMQ, gRPC: shared by the clients [one per endpoint]",
-     U32(connections), 1, PLAN_CLIENTS_MAX, NULL},
+     U32(connections), 1, PLAN_CLIENTS_MAX, nullptr},
     {"watchers", "N", "gRPC: watch streams that must receive each put [0]",
-     U32(watchers), 0, PLAN_CLIENTS_MAX, NULL},
+     U32(watchers), 0, PLAN_CLIENTS_MAX, nullptr},
     {"rate", "N", "open loop: operations per second, timed from when each is due",
-     U64(rate), 1, UINT64_C(100000000), NULL},
+     U64(rate), 1, UINT64_C(100000000), nullptr},
     {"duration", "TIME", "length of the measurement: 500ms, 1.5s, 2m30s [10s]",
-     DURATION(duration_ms), 100, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
+     DURATION(duration_ms), 100, PLAN_SECONDS_MAX * UINT64_C(1000), nullptr},
     {"warmup", "TIME", "unmeasured load before the measurement [1s]",
-     DURATION(warmup_ms), 0, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
+     DURATION(warmup_ms), 0, PLAN_SECONDS_MAX * UINT64_C(1000), nullptr},
     {"timeout", "TIME", "fail an operation that gets no response in this time [5s]",
-     DURATION(timeout_ms), 10, 60 * UINT64_C(1000), NULL},
+     DURATION(timeout_ms), 10, 60 * UINT64_C(1000), nullptr},
     {"mix", "LIST", "shares of put, get, local, delete, cas, list, connect [put]",
      FLAG_CUSTOM, 0, 0, 0, read_mix},
     {"value-size", "N", "value size, such as 100 or 4Ki, or MIN..MAX [100]",
      FLAG_CUSTOM, 0, 0, 0, read_sizes},
     {"keys", "N", "number of keys [1000]",
-     U64(key_count), 1, PLAN_KEYS_MAX, NULL},
+     U64(key_count), 1, PLAN_KEYS_MAX, nullptr},
     {"distribution", "NAME", "key distribution: uniform, zipf or zipf:EXPONENT [uniform]",
      FLAG_CUSTOM, 0, 0, 0, read_distribution},
     {"prefix", "TEXT", "key prefix [bench-; a unique one with --check]",
      FLAG_CUSTOM, 0, 0, 0, read_prefix},
-    {"preload", NULL, "write every key once before the start",
-     SWITCH(must_preload), 0, 0, NULL},
-    {"idempotency-keys", NULL, "send each write with a new Idempotency-Key, HTTP only",
-     SWITCH(has_idempotency_keys), 0, 0, NULL},
+    {"preload", nullptr, "write every key once before the start",
+     SWITCH(must_preload), 0, 0, nullptr},
+    {"idempotency-keys", nullptr, "send each write with a new Idempotency-Key, HTTP only",
+     SWITCH(has_idempotency_keys), 0, 0, nullptr},
     {"seed", "N", "seed for keys, values, mix and faults [random, printed]",
-     U64(seed), 0, UINT64_MAX, NULL},
-    {"check", NULL, "record the history; exit 1 unless it is linearizable",
-     SWITCH(must_check), 0, 0, NULL},
+     U64(seed), 0, UINT64_MAX, nullptr},
+    {"check", nullptr, "record the history; exit 1 unless it is linearizable",
+     SWITCH(must_check), 0, 0, nullptr},
     {"history", "FILE", "save the history of --check to this file",
-     TEXT(history_path), 0, 0, NULL},
+     TEXT(history_path), 0, 0, nullptr},
     {"local", "N", "start a local cluster of N nodes for the run",
-     U32(local_nodes), 1, PLAN_NODES_MAX, NULL},
-    {"secure", NULL, "give the local cluster a secret: HTTPS and CURVE",
-     SWITCH(is_secure), 0, 0, NULL},
+     U32(local_nodes), 1, PLAN_NODES_MAX, nullptr},
+    {"secure", nullptr, "give the local cluster a secret: HTTPS and CURVE",
+     SWITCH(is_secure), 0, 0, nullptr},
     {"program", "FILE", "the consens binary for --local [build/consens]",
-     TEXT(program), 0, 0, NULL},
+     TEXT(program), 0, 0, nullptr},
     {"nemesis", "LIST", "faults to inject in turn, with --local: kill, pause, partition",
      FLAG_CUSTOM, 0, 0, 0, read_faults},
     {"fault-every", "TIME", "pause from the end of one fault to the next [2s]",
-     DURATION(fault_every_ms), 100, 3600 * UINT64_C(1000), NULL},
+     DURATION(fault_every_ms), 100, 3600 * UINT64_C(1000), nullptr},
     {"fault-hold", "TIME", "how long a fault lasts [1s]",
-     DURATION(fault_hold_ms), 10, 3600 * UINT64_C(1000), NULL},
+     DURATION(fault_hold_ms), 10, 3600 * UINT64_C(1000), nullptr},
     {"pids", "LIST", "server process ids: report their CPU and memory use",
      FLAG_CUSTOM, 0, 0, 0, read_pids},
     {"json", "FILE", "write the report as JSON (- is standard output)",
-     TEXT(json_path), 0, 0, NULL},
+     TEXT(json_path), 0, 0, nullptr},
     {"html", "FILE", "write the report as an HTML page with plots",
-     TEXT(html_path), 0, 0, NULL},
-    {"label", "TEXT", "title of the report", TEXT(label), 0, 0, NULL},
-    {"quiet", NULL, "do not print progress", SWITCH(is_quiet), 0, 0, NULL},
+     TEXT(html_path), 0, 0, nullptr},
+    {"label", "TEXT", "title of the report", TEXT(label), 0, 0, nullptr},
+    {"quiet", nullptr, "do not print progress", SWITCH(is_quiet), 0, 0, nullptr},
 };
 // clang-format on
 
@@ -353,8 +353,8 @@ void command_line_print_usage(FILE *out)
     for (size_t i = 0; i < FLAG_COUNT; i++) {
         char name[32];
         (void)snprintf(name, sizeof name, "%s%s%s", flags[i].name,
-                       flags[i].argument == NULL ? "" : " ",
-                       flags[i].argument == NULL ? "" : flags[i].argument);
+                       flags[i].argument == nullptr ? "" : " ",
+                       flags[i].argument == nullptr ? "" : flags[i].argument);
         (void)fprintf(out, "  --%-18s %s\n", name, flags[i].help);
     }
     (void)fputs("Exit status: 0 success, 1 not linearizable or undecided, 2 usage error, "
@@ -412,7 +412,7 @@ static const struct flag *find_flag(const char *argument)
             return &flags[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static struct plan default_plan(void)
@@ -442,13 +442,14 @@ static const char *find_security_conflict(const struct plan *plan)
     if (plan->is_secure && plan->local_nodes == 0) {
         return "--secure requires --local; pass other clusters' tokens with --token-file";
     }
-    if ((plan->certificate_file != NULL) != (plan->key_file != NULL) ||
-        (plan->key_file != NULL && !plan->is_https)) {
+    if ((plan->certificate_file != nullptr) != (plan->key_file != nullptr) ||
+        (plan->key_file != nullptr && !plan->is_https)) {
         return "--cert and --key require each other, and https:// endpoints";
     }
-    return plan->local_nodes > 0 && (plan->token_file != NULL || plan->ca_file != NULL)
+    return plan->local_nodes > 0 &&
+                   (plan->token_file != nullptr || plan->ca_file != nullptr)
                ? "--token-file and --ca require --endpoints; with --local, use --secure"
-               : NULL;
+               : nullptr;
 }
 
 static const char *find_batch_conflict(const struct plan *plan)
@@ -459,7 +460,7 @@ static const char *find_batch_conflict(const struct plan *plan)
         return "--batch times --value-size exceeds the 4 MiB of a message";
     }
     return plan->rate > 0 && plan->rate < plan->batch ? "--rate must be at least --batch"
-                                                      : NULL;
+                                                      : nullptr;
 }
 
 static const char *find_grpc_conflict(const struct plan *plan)
@@ -474,7 +475,7 @@ static const char *find_grpc_conflict(const struct plan *plan)
     }
     return plan->mix[OPERATION_CONNECT] > 0 && plan->connections != plan->clients
                ? "connect requires as many --connections as --clients"
-               : NULL;
+               : nullptr;
 }
 
 /* Returns an error message if two options conflict, otherwise NULL. */
@@ -492,7 +493,7 @@ static const char *find_protocol_conflict(const struct plan *plan)
     if (plan->protocol >= PLAN_ETCD && (plan->must_check || plan->mix[OPERATION_CAS])) {
         return "--check and cas are not supported for etcd";
     }
-    return NULL;
+    return nullptr;
 }
 
 static const char *find_conflict(const struct parser *parser)
@@ -507,13 +508,13 @@ static const char *find_conflict(const struct parser *parser)
         return "the endpoints do not speak that --protocol";
     }
     const char *conflict = find_protocol_conflict(plan);
-    if (conflict != NULL) {
+    if (conflict != nullptr) {
         return conflict;
     }
     if (plan->faults != 0 && plan->local_nodes == 0) {
         return "--nemesis requires --local";
     }
-    if (plan->history_path != NULL && !plan->must_check) {
+    if (plan->history_path != nullptr && !plan->must_check) {
         return "--history requires --check";
     }
     if (plan->protocol == PLAN_ZEROMQ &&
@@ -524,8 +525,8 @@ static const char *find_conflict(const struct parser *parser)
         return "--threads must not exceed --clients";
     }
     conflict = find_batch_conflict(plan);
-    conflict = conflict != NULL ? conflict : find_grpc_conflict(plan);
-    return conflict != NULL ? conflict : find_security_conflict(plan);
+    conflict = conflict != nullptr ? conflict : find_grpc_conflict(plan);
+    return conflict != nullptr ? conflict : find_security_conflict(plan);
 }
 
 static bool finish_parsing(struct parser *parser)
@@ -547,10 +548,10 @@ static bool finish_parsing(struct parser *parser)
                        entropy_draw_u64());
     }
     const char *conflict = find_conflict(parser);
-    if (conflict != NULL) {
+    if (conflict != nullptr) {
         (void)snprintf(parser->error, COMMAND_LINE_ERROR_BYTES, "%s", conflict);
     }
-    return conflict == NULL;
+    return conflict == nullptr;
 }
 
 bool command_line_read(int argument_count,
@@ -567,14 +568,14 @@ bool command_line_read(int argument_count,
         if (strcmp(arguments[i], "--help") == 0) {
             return false;
         }
-        if (flag == NULL) {
+        if (flag == nullptr) {
             return refuse(&parser, "", "unknown option; --help lists them");
         }
-        if (flag->argument != NULL && i + 1 == argument_count) {
+        if (flag->argument != nullptr && i + 1 == argument_count) {
             return refuse(&parser, "", "its value is missing");
         }
         static char none[] = "";
-        char *value = flag->argument == NULL ? none : arguments[++i];
+        char *value = flag->argument == nullptr ? none : arguments[++i];
         if (!read_flag(&parser, flag, value)) {
             return false;
         }

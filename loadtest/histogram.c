@@ -17,7 +17,7 @@ struct histogram *histogram_new(uint32_t bits)
     uint32_t count = counter_count(bits);
     struct histogram *histogram =
         calloc(1, sizeof *histogram + count * sizeof histogram->counters[0]);
-    CHECK(histogram != NULL);
+    CHECK(histogram != nullptr);
     histogram->bits = bits;
     histogram->counter_count = count;
     return histogram;
@@ -26,7 +26,7 @@ struct histogram *histogram_new(uint32_t bits)
 void histogram_destroy(struct histogram **histogram)
 {
     free(*histogram);
-    *histogram = NULL;
+    *histogram = nullptr;
 }
 
 static uint32_t bit_count(uint64_t value)

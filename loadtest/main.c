@@ -113,7 +113,7 @@ static void tick(void *context, const struct runner *runner, uint64_t now)
 
 static bool is_stdout(const char *path)
 {
-    return path != NULL && strcmp(path, "-") == 0;
+    return path != nullptr && strcmp(path, "-") == 0;
 }
 
 /* Returns false if the file cannot be written. A NULL path writes nothing. */
@@ -121,12 +121,12 @@ static bool write_report(const char *path,
                          const struct report *report,
                          void (*print)(FILE *out, const struct report *report))
 {
-    if (path == NULL) {
+    if (path == nullptr) {
         return true;
     }
     bool is_standard = is_stdout(path);
     FILE *file = is_standard ? stdout : fopen(path, "w");
-    bool is_written = file != NULL;
+    bool is_written = file != nullptr;
     if (is_written) {
         print(file, report);
         is_written = fflush(file) == 0 && ferror(file) == 0;
@@ -140,7 +140,7 @@ static bool write_report(const char *path,
 
 static uint64_t wall_clock_s(void)
 {
-    struct timespec now = {0};
+    struct timespec now = {};
     (void)clock_gettime(CLOCK_REALTIME, &now);
     return (uint64_t)now.tv_sec;
 }
@@ -148,14 +148,14 @@ static uint64_t wall_clock_s(void)
 static bool preload(const struct runner_setup *setup)
 {
     const struct plan *plan = setup->plan;
-    struct worker_counts counts = {0};
+    struct worker_counts counts = {};
     bool is_loaded = runner_preload(setup, &counts);
     if (!is_loaded) {
         (void)fprintf(stderr, "loadtest: could not preload all keys\n");
     }
     for (uint32_t i = 0; i < plan->endpoint_count && !is_loaded; i++) {
         const char *cause = worker_counts_cause(&counts, i);
-        if (cause != NULL) {
+        if (cause != nullptr) {
             (void)fprintf(stderr, "  %s:%u: %s\n", plan->endpoints[i].host,
                           (unsigned)plan->endpoints[i].port, cause);
         }
@@ -184,7 +184,7 @@ static bool has_failed(enum history_check check)
 /* After a failed preload there is nothing to report, but its writes can show a violation. */
 static int finish_failed_preload(struct session *session)
 {
-    char *details = NULL;
+    char *details = nullptr;
     bool is_violated = has_failed(check_history(session, &details));
     if (is_violated) {
         (void)fputs(details, stderr);
@@ -212,9 +212,10 @@ static int write_reports(struct report *report)
 static int measure(struct session *session)
 {
     struct plan *plan = &session->plan;
-    struct worker_counts counts = {0};
+    struct worker_counts counts = {};
     struct runner_setup setup = {.plan = plan,
-                                 .history = plan->must_check ? &session->history : NULL,
+                                 .history =
+                                     plan->must_check ? &session->history : nullptr,
                                  .context = session,
                                  .tick = tick};
     uint64_t started_s = wall_clock_s();
@@ -232,7 +233,7 @@ static int measure(struct session *session)
     if (!plan->is_quiet && isatty(STDERR_FILENO)) {
         (void)fputc('\n', stderr);
     }
-    char *details = NULL;
+    char *details = nullptr;
     enum history_check check = check_history(session, &details);
     struct report report = {.plan = plan,
                             .counts = &counts,
@@ -254,7 +255,7 @@ static int measure(struct session *session)
 static int run_session(struct session *session)
 {
     struct plan *plan = &session->plan;
-    struct error error = {0};
+    struct error error = {};
     if (plan->local_nodes == 0 && !security_load(plan, &error)) {
         (void)fprintf(stderr, "loadtest: %s\n", error.text);
         return EXIT_USAGE;
@@ -284,8 +285,8 @@ int main(int argument_count, char **arguments)
         return EXIT_USAGE;
     }
     struct sigaction action = {.sa_handler = interrupt};
-    (void)sigaction(SIGINT, &action, NULL);
-    (void)sigaction(SIGTERM, &action, NULL);
+    (void)sigaction(SIGINT, &action, nullptr);
+    (void)sigaction(SIGTERM, &action, nullptr);
     int code = run_session(&session);
     cluster_stop(&session.cluster);
     security_fini(&session.plan);

@@ -8,6 +8,6 @@
 int main(int argc, char **argv)
 {
     // An abandoned task (base/task.h) may use OpenSSL until the process has ended.
-    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
     return cli_main(argc, argv);
 }

@@ -89,14 +89,14 @@ static bool write_configs(struct cluster *cluster)
         char path[PATH_BYTES];
         (void)snprintf(path, sizeof path, "%s/n%u.cfg", cluster->directory, i + 1);
         FILE *file = fopen(path, "w");
-        if (file == NULL) {
+        if (file == nullptr) {
             return false;
         }
         (void)fprintf(file, "cluster\n    name = \"loadtest\"\n%s    node\n",
-                      cluster->tls != NULL ? "    secret = \"secret\"\n" : "");
+                      cluster->tls != nullptr ? "    secret = \"secret\"\n" : "");
         for (uint32_t j = 0; j < cluster->count; j++) {
             const struct cluster_node *node = &cluster->nodes[j];
-            uint16_t peer = cluster->relay != NULL && i != j
+            uint16_t peer = cluster->relay != nullptr && i != j
                                 ? relay_port(cluster->relay, i, j)
                                 : node->peer;
             (void)fprintf(file,
@@ -130,7 +130,7 @@ static void exec_node(const struct cluster *cluster, uint32_t node)
     // A separate process group keeps Ctrl-C from the node. The load test stops it later.
     (void)setpgid(0, 0);
     (void)execl(cluster->program, cluster->program, "server", "--config", config,
-                "--node", name, (char *)NULL);
+                "--node", name, (char *)nullptr);
     _exit(127);
 }
 
@@ -156,7 +156,7 @@ probe_readiness(const struct cluster *cluster, int socket, char *out, size_t byt
 {
     static const char request[] = "GET /-/ready HTTP/1.1\r\nHost: 127.0.0.1\r\n"
                                   "Connection: close\r\n\r\n";
-    if (cluster->tls == NULL) {
+    if (cluster->tls == nullptr) {
         return send(socket, request, sizeof request - 1, MSG_NOSIGNAL) > 0 &&
                recv(socket, out, bytes, MSG_WAITALL) > 0;
     }
@@ -174,7 +174,7 @@ static bool is_ready(const struct cluster *cluster, const struct cluster_node *n
                                         .sin_port = htons(node->http),
                                         .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     const struct timeval timeout = {.tv_usec = PROBE_MS * 1000L};
-    char response[16] = {0};
+    char response[16] = {};
     int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (probe < 0) {
         return false;
@@ -190,7 +190,7 @@ static bool is_ready(const struct cluster *cluster, const struct cluster_node *n
 static void sleep_briefly(void)
 {
     const struct timespec delay = {.tv_nsec = (long)(20 * NS_PER_MS)};
-    (void)nanosleep(&delay, NULL);
+    (void)nanosleep(&delay, nullptr);
 }
 
 static void record_exit(struct cluster *cluster, uint32_t node, int status)
@@ -199,9 +199,9 @@ static void record_exit(struct cluster *cluster, uint32_t node, int status)
     char last_line[160] = "";
     (void)snprintf(path, sizeof path, "%s/n%u.log", cluster->directory, node + 1);
     FILE *log = fopen(path, "r");
-    while (log != NULL && fgets(last_line, sizeof last_line, log) != NULL) {
+    while (log != nullptr && fgets(last_line, sizeof last_line, log) != nullptr) {
     }
-    if (log != NULL) {
+    if (log != nullptr) {
         (void)fclose(log);
     }
     last_line[strcspn(last_line, "\n")] = '\0';
@@ -267,17 +267,17 @@ bool cluster_start(struct cluster *cluster, struct plan *plan)
     cluster->count = plan->local_nodes;
     cluster->program = plan->program;
     (void)snprintf(cluster->directory, sizeof cluster->directory, "%s/loadtest.XXXXXX",
-                   parent == NULL ? "/tmp" : parent);
+                   parent == nullptr ? "/tmp" : parent);
     if (access(plan->program, X_OK) != 0) {
         return fail(cluster, "%s: %s; give the path of consens with --program",
                     plan->program, files_strerror(errno).text);
     }
-    if (mkdtemp(cluster->directory) == NULL) {
+    if (mkdtemp(cluster->directory) == nullptr) {
         cluster->directory[0] = '\0';
         return fail(cluster, "cannot create the data directory: %s",
                     files_strerror(errno).text);
     }
-    struct error error = {0};
+    struct error error = {};
     if (plan->is_secure && !security_create(plan, cluster->directory, &error)) {
         return fail(cluster, "%s", error.text);
     }
@@ -291,7 +291,7 @@ bool cluster_start(struct cluster *cluster, struct plan *plan)
             peers[i] = cluster->nodes[i].peer;
         }
         cluster->relay = relay_new(peers, cluster->count);
-        if (cluster->relay == NULL) {
+        if (cluster->relay == nullptr) {
             return fail(cluster, "cannot start the relay between the nodes: %s",
                         files_strerror(errno).text);
         }
@@ -334,7 +334,7 @@ void cluster_pause(const struct cluster *cluster, uint32_t node, bool is_paused)
 
 void cluster_isolate(struct cluster *cluster, uint32_t node, bool is_partitioned)
 {
-    CHECK(cluster->relay != NULL);
+    CHECK(cluster->relay != nullptr);
     relay_isolate(cluster->relay, node, is_partitioned);
 }
 

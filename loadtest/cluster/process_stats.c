@@ -15,8 +15,8 @@ static bool read_stat(int pid, uint64_t *out_ticks, uint64_t *out_rss_kb)
     char path[64];
     char text[TEXT_BYTES];
     (void)snprintf(path, sizeof path, "/proc/%d/stat", pid);
-    FILE *file = pid > 0 ? fopen(path, "r") : NULL;
-    if (file == NULL) {
+    FILE *file = pid > 0 ? fopen(path, "r") : nullptr;
+    if (file == nullptr) {
         return false;
     }
     size_t bytes = fread(text, 1, sizeof text - 1, file);
@@ -24,17 +24,17 @@ static bool read_stat(int pid, uint64_t *out_ticks, uint64_t *out_rss_kb)
     text[bytes] = '\0';
     const char *at = strrchr(text, ')');
     *out_ticks = 0;
-    for (int field = 2; at != NULL && field <= FIELD_RSS + 1; field++) {
+    for (int field = 2; at != nullptr && field <= FIELD_RSS + 1; field++) {
         at = strchr(at, ' ');
-        at = at == NULL ? NULL : at + 1;
-        uint64_t number = at == NULL ? 0 : strtoull(at, NULL, 10);
+        at = at == nullptr ? nullptr : at + 1;
+        uint64_t number = at == nullptr ? 0 : strtoull(at, nullptr, 10);
         if (field == FIELD_USER + 1 || field == FIELD_SYSTEM + 1) {
             *out_ticks += number;
         } else if (field == FIELD_RSS + 1) {
             *out_rss_kb = number * (uint64_t)sysconf(_SC_PAGESIZE) / 1024;
         }
     }
-    return at != NULL;
+    return at != nullptr;
 }
 
 void process_stats_start(struct process_stats *stats, int pid)

@@ -108,7 +108,7 @@ static void prepare_poll(struct relay *relay, struct poll_items *poll_items)
     }
     for (uint32_t i = 0; i < CONNECTIONS_MAX; i++) {
         const struct connection *connection = &relay->connections[i];
-        bool is_used = connection->link != NULL && is_open(connection->link);
+        bool is_used = connection->link != nullptr && is_open(connection->link);
         for (int end = 0; end < 2; end++) {
             poll_items->ends[i][end] =
                 (struct pollfd){is_used ? connection->ends[end] : -1, 0, 0};
@@ -167,10 +167,10 @@ static void accept_on(struct relay *relay, struct link *link)
                                         .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     struct connection *connection = relay->connections;
     while (connection < relay->connections + CONNECTIONS_MAX &&
-           connection->link != NULL) {
+           connection->link != nullptr) {
         connection++;
     }
-    int from = accept(link->listener, NULL, NULL);
+    int from = accept(link->listener, nullptr, nullptr);
     int to = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     // On loopback a connection is made or refused at once.
     if (from < 0 || to < 0 || connection == relay->connections + CONNECTIONS_MAX ||
@@ -190,10 +190,10 @@ static void accept_on(struct relay *relay, struct link *link)
 
 static void close_connection(struct connection *connection)
 {
-    if (connection->link != NULL) {
+    if (connection->link != nullptr) {
         (void)close(connection->ends[0]);
         (void)close(connection->ends[1]);
-        connection->link = NULL;
+        connection->link = nullptr;
     }
 }
 
@@ -220,16 +220,16 @@ static void *relay_run(void *argument)
             }
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 struct relay *relay_new(const uint16_t *ports, uint32_t node_count)
 {
     struct relay *relay = calloc(1, sizeof *relay);
-    CHECK(relay != NULL);
+    CHECK(relay != nullptr);
     CHECK(node_count <= PLAN_NODES_MAX);
     relay->connections = calloc(CONNECTIONS_MAX, sizeof *relay->connections);
-    CHECK(relay->connections != NULL);
+    CHECK(relay->connections != nullptr);
     relay->node_count = node_count;
     bool is_listening = true;
     for (uint32_t i = 0; i < node_count * node_count; i++) {
@@ -240,13 +240,13 @@ struct relay *relay_new(const uint16_t *ports, uint32_t node_count)
             is_listening = is_listening && listen_link(link);
         }
     }
-    if (!is_listening || pthread_create(&relay->thread, NULL, relay_run, relay) != 0) {
+    if (!is_listening || pthread_create(&relay->thread, nullptr, relay_run, relay) != 0) {
         for (uint32_t i = 0; i < node_count * node_count; i++) {
             close_end(relay->links[i].listener);
         }
         free(relay->connections);
         free(relay);
-        return NULL;
+        return nullptr;
     }
     return relay;
 }
@@ -254,12 +254,12 @@ struct relay *relay_new(const uint16_t *ports, uint32_t node_count)
 void relay_destroy(struct relay **taken)
 {
     struct relay *relay = *taken;
-    *taken = NULL;
-    if (relay == NULL) {
+    *taken = nullptr;
+    if (relay == nullptr) {
         return;
     }
     atomic_store(&relay->must_stop, 1);
-    CHECK(pthread_join(relay->thread, NULL) == 0);
+    CHECK(pthread_join(relay->thread, nullptr) == 0);
     for (uint32_t i = 0; i < CONNECTIONS_MAX; i++) {
         close_connection(&relay->connections[i]);
     }

@@ -114,7 +114,7 @@ uint64_t driver_read_value(struct cs_view bytes)
 bool driver_resolve(const struct plan_endpoint *endpoint, struct address *out_address)
 {
     char text[ADDRESS_NAMED_TEXT_BYTES];
-    struct error ignored = {0};
+    struct error ignored = {};
     (void)snprintf(text, sizeof text, "%s:%u", endpoint->host, (unsigned)endpoint->port);
     return address_parse("", text, out_address, &ignored);
 }

@@ -17,7 +17,7 @@ static void append_base64(struct cs_buffer *out, const uint8_t *bytes, size_t co
 
 static void append_value(struct cs_buffer *out, const struct driver_operation *operation)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     driver_write_value(buffer_extend(&value, operation->value_bytes), operation->value,
                        operation->value_bytes);
     http_append_text(out, "\",\"value\":\"");

@@ -137,7 +137,7 @@ static ssize_t on_read_body(nghttp2_session *session,
     (void)source;
     (void)connection;
     struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
-    if (stream == NULL) {
+    if (stream == nullptr) {
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
     size_t left = stream->request.bytes - stream->sent_bytes;
@@ -168,7 +168,7 @@ static int on_header(nghttp2_session *session,
     if (view_is_text(view_of(name, name_bytes), "grpc-status")) {
         struct stream *stream =
             nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
-        if (stream != NULL) {
+        if (stream != nullptr) {
             stream->is_ok = view_is_text(view_of(value, value_bytes), "0");
         }
     }
@@ -184,7 +184,7 @@ static int on_data(nghttp2_session *session,
 {
     (void)flags;
     struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
-    if (stream != NULL && stream->response.bytes < WINDOW_BYTES) {
+    if (stream != nullptr && stream->response.bytes < WINDOW_BYTES) {
         buffer_append(&stream->response, data, bytes);
         if (stream->is_watch) {
             parse_events(((struct connection *)connection)->grpc, stream);
@@ -200,8 +200,8 @@ on_stream_close(nghttp2_session *session, int32_t id, uint32_t code, void *conte
     (void)code;
     struct grpc *grpc = ((struct connection *)context)->grpc;
     struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
-    if (stream == NULL || stream->is_watch) {
-        grpc->has_lost_watch |= stream != NULL;
+    if (stream == nullptr || stream->is_watch) {
+        grpc->has_lost_watch |= stream != nullptr;
         return 0;
     }
     uint32_t client = (uint32_t)(stream - grpc->streams);
@@ -224,7 +224,7 @@ static void start_session(struct connection *connection)
 {
     const nghttp2_settings_entry window = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
                                            WINDOW_BYTES};
-    nghttp2_session_callbacks *callbacks = NULL;
+    nghttp2_session_callbacks *callbacks = nullptr;
     CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
@@ -240,7 +240,7 @@ static void start_session(struct connection *connection)
 static bool open_connection(struct connection *connection, const struct plan *plan)
 {
     const int one = 1;
-    struct address address = {0};
+    struct address address = {};
     struct sockaddr_storage to;
     connection->endpoint = connection->next_endpoint++ % plan->endpoint_count;
     const struct plan_endpoint *endpoint = &plan->endpoints[connection->endpoint];
@@ -257,7 +257,7 @@ static bool open_connection(struct connection *connection, const struct plan *pl
     (void)setsockopt(connection->socket, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
     // The first send reports a failure to connect.
     (void)connect(connection->socket, (const struct sockaddr *)&to, bytes);
-    if (plan->tls != NULL) {
+    if (plan->tls != nullptr) {
         static const uint8_t protocols[] = {2, 'h', '2'};
         connection->tls = tls_client_new(plan->tls, connection->socket, endpoint->host);
         CHECK(SSL_set_alpn_protos(connection->tls, protocols, sizeof protocols) == 0);
@@ -271,10 +271,10 @@ static void close_connection(struct connection *connection)
 {
     struct grpc *grpc = connection->grpc;
     nghttp2_session_del(connection->session);
-    connection->session = NULL;
+    connection->session = nullptr;
     connection->out.bytes = 0;
     SSL_free(connection->tls);
-    connection->tls = NULL;
+    connection->tls = nullptr;
     (void)close(connection->socket);
     for (uint32_t i = (uint32_t)(connection - grpc->connections); i < grpc->stream_count;
          i += grpc->connection_count) {
@@ -299,7 +299,7 @@ static bool can_retry(const struct connection *connection)
 /* These three return false if the connection is lost. */
 static bool send_frames(struct connection *connection)
 {
-    const uint8_t *frames = NULL;
+    const uint8_t *frames = nullptr;
     ssize_t bytes = 0;
     while ((bytes = nghttp2_session_mem_send(connection->session, &frames)) > 0) {
         buffer_append(&connection->out, frames, (size_t)bytes);
@@ -307,7 +307,7 @@ static bool send_frames(struct connection *connection)
     if (bytes < 0 || connection->out.bytes == 0) {
         return bytes == 0;
     }
-    bytes = connection->tls != NULL
+    bytes = connection->tls != nullptr
                 ? tls_client_send(connection->tls, connection->out.data,
                                   connection->out.bytes)
                 : send(connection->socket, connection->out.data, connection->out.bytes,
@@ -324,7 +324,7 @@ static bool receive_frames(struct connection *connection)
 {
     uint8_t frames[READ_BYTES];
     do { // poll() does not report the records that OpenSSL has read ahead
-        ssize_t bytes = connection->tls != NULL
+        ssize_t bytes = connection->tls != nullptr
                             ? tls_client_receive(connection->tls, frames, sizeof frames)
                             : recv(connection->socket, frames, sizeof frames, 0);
         if (bytes < 0) {
@@ -334,7 +334,7 @@ static bool receive_frames(struct connection *connection)
             nghttp2_session_mem_recv(connection->session, frames, (size_t)bytes) < 0) {
             return false;
         }
-    } while (connection->tls != NULL && SSL_has_pending(connection->tls) == 1);
+    } while (connection->tls != nullptr && SSL_has_pending(connection->tls) == 1);
     return true;
 }
 
@@ -366,7 +366,7 @@ static bool start_stream(struct grpc *grpc, uint32_t index)
     const struct plan *plan = grpc->setup.plan;
     struct connection *connection = &grpc->connections[index % grpc->connection_count];
     struct stream *stream = &grpc->streams[index];
-    if (connection->session == NULL && !open_connection(connection, plan)) {
+    if (connection->session == nullptr && !open_connection(connection, plan)) {
         return false;
     }
     stream->is_watch = index >= grpc->setup.client_count;
@@ -391,8 +391,8 @@ static bool start_stream(struct grpc *grpc, uint32_t index)
                                   header_of("token", plan->token)};
     size_t count = sizeof headers / sizeof *headers - (plan->token[0] == '\0' ? 1 : 0);
     const nghttp2_data_provider body = {.read_callback = on_read_body};
-    stream->id =
-        nghttp2_submit_request(connection->session, NULL, headers, count, &body, stream);
+    stream->id = nghttp2_submit_request(connection->session, nullptr, headers, count,
+                                        &body, stream);
     if (stream->id < 0) { // the connection has run out of ids
         close_connection(connection);
     }
@@ -404,7 +404,7 @@ static void grpc_start(void *state, uint32_t client)
     struct grpc *grpc = state;
     struct connection *connection = &grpc->connections[client % grpc->connection_count];
     if (grpc->setup.clients[client].operations->kind == OPERATION_CONNECT &&
-        connection->session != NULL) {
+        connection->session != nullptr) {
         close_connection(connection);
     }
     bool is_sent = !grpc->has_lost_watch && start_stream(grpc, client);
@@ -425,21 +425,21 @@ static void grpc_wait(void *state, uint64_t until_ns)
     struct pollfd *polled = grpc->polled;
     for (uint32_t i = 0; i < grpc->connection_count; i++) {
         struct connection *connection = &grpc->connections[i];
-        if (connection->session != NULL && connection->handshake == TLS_CLIENT_READY &&
+        if (connection->session != nullptr && connection->handshake == TLS_CLIENT_READY &&
             !send_frames(connection)) {
             close_connection(connection);
         }
         bool wants_write =
             connection->out.bytes > 0 || connection->handshake == TLS_CLIENT_WANTS_WRITE;
-        polled[i] =
-            (struct pollfd){.fd = connection->session == NULL ? -1 : connection->socket,
-                            .events = wants_write ? POLLIN | POLLOUT : POLLIN};
+        polled[i] = (struct pollfd){
+            .fd = connection->session == nullptr ? -1 : connection->socket,
+            .events = wants_write ? POLLIN | POLLOUT : POLLIN};
     }
     uint64_t now = now_ns();
     uint64_t left_ns = until_ns > now ? until_ns - now : 0;
     const struct timespec left = {.tv_sec = (time_t)(left_ns / NS_PER_S),
                                   .tv_nsec = (long)(left_ns % NS_PER_S)};
-    (void)ppoll(polled, grpc->connection_count, &left, NULL);
+    (void)ppoll(polled, grpc->connection_count, &left, nullptr);
     for (uint32_t i = 0; i < grpc->connection_count; i++) {
         if (polled[i].revents != 0 &&
             !serve_connection(&grpc->connections[i], polled[i].revents)) {
@@ -467,16 +467,16 @@ static void *grpc_open(const struct driver_setup *setup)
 {
     const struct plan *plan = setup->plan;
     struct grpc *grpc = calloc(1, sizeof *grpc);
-    CHECK(grpc != NULL);
+    CHECK(grpc != nullptr);
     grpc->setup = *setup;
     grpc->stream_count = setup->client_count + plan->watchers;
     grpc->streams = calloc(grpc->stream_count, sizeof *grpc->streams);
-    CHECK(grpc->streams != NULL);
+    CHECK(grpc->streams != nullptr);
     grpc->connection_count = (plan->connections + plan->threads - 1) / plan->threads;
     grpc->connections = calloc(grpc->connection_count, sizeof *grpc->connections);
     grpc->polled = calloc(grpc->connection_count, sizeof *grpc->polled);
-    CHECK(grpc->connections != NULL);
-    CHECK(grpc->polled != NULL);
+    CHECK(grpc->connections != nullptr);
+    CHECK(grpc->polled != nullptr);
     for (uint32_t i = 0; i < grpc->connection_count; i++) {
         grpc->connections[i].grpc = grpc;
         grpc->connections[i].next_endpoint = setup->thread + i * plan->threads;
@@ -491,7 +491,7 @@ static void grpc_expire(void *state, uint32_t client)
     nghttp2_session *session = grpc->connections[client % grpc->connection_count].session;
     int32_t id = grpc->streams[client].id;
     grpc->streams[client].id = 0;
-    (void)nghttp2_session_set_stream_user_data(session, id, NULL);
+    (void)nghttp2_session_set_stream_user_data(session, id, nullptr);
     (void)nghttp2_submit_rst_stream(session, 0, id, NGHTTP2_CANCEL);
 }
 
@@ -499,7 +499,7 @@ static void grpc_close(void *state)
 {
     struct grpc *grpc = state;
     for (uint32_t i = 0; i < grpc->connection_count; i++) {
-        if (grpc->connections[i].session != NULL) {
+        if (grpc->connections[i].session != nullptr) {
             close_connection(&grpc->connections[i]);
         }
         buffer_fini(&grpc->connections[i].out);

@@ -50,7 +50,7 @@ struct http {
 
 static struct address resolve(const struct plan_endpoint *endpoint)
 {
-    struct address address = {0};
+    struct address address = {};
     if (!driver_resolve(endpoint, &address)) {
         (void)fprintf(stderr, "loadtest: %s: no such host\n", endpoint->host);
         exit(2); // NOLINT(concurrency-mt-unsafe): nothing has been sent yet
@@ -62,13 +62,13 @@ static void *http_open(const struct driver_setup *setup)
 {
     const struct plan *plan = setup->plan;
     struct http *http = calloc(1, sizeof *http);
-    CHECK(http != NULL);
+    CHECK(http != nullptr);
     http->setup = *setup;
     http->keys = chance_from(entropy_draw_u64());
     CHECK(plan->endpoint_count > 0);
     http->codec = plan->protocol == PLAN_ETCD ? &http_etcd : &http_consens;
     http->connections = calloc(setup->client_count, sizeof *http->connections);
-    CHECK(http->connections != NULL);
+    CHECK(http->connections != nullptr);
     http->epoll = epoll_create1(EPOLL_CLOEXEC);
     CHECK(http->epoll >= 0);
     for (uint32_t i = 0; i < plan->endpoint_count; i++) {
@@ -80,7 +80,7 @@ static void *http_open(const struct driver_setup *setup)
             (setup->thread + i * plan->threads) % plan->endpoint_count;
     }
     if (plan->token[0] != '\0') {
-        CHECK(plan->tls != NULL);
+        CHECK(plan->tls != nullptr);
         (void)snprintf(http->authorization, sizeof http->authorization,
                        "Authorization: Bearer %s\r\n", plan->token);
     }
@@ -101,7 +101,7 @@ static void update_epoll(struct http *http,
 static void close_connection(struct http *http, struct connection *connection)
 {
     SSL_free(connection->tls);
-    connection->tls = NULL;
+    connection->tls = nullptr;
     if (connection->socket != CLOSED) {
         (void)close(connection->socket); // also removes it from epoll
     }
@@ -128,7 +128,7 @@ static void send_request(struct http *http, struct connection *connection)
 {
     size_t left = connection->out.bytes - connection->out_at;
     const uint8_t *from = connection->out.data + connection->out_at;
-    ssize_t sent = connection->tls != NULL
+    ssize_t sent = connection->tls != nullptr
                        ? tls_client_send(connection->tls, from, left)
                        : send(connection->socket, from, left, MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN && errno != EINTR) {
@@ -168,7 +168,7 @@ static bool open_connection(struct http *http, struct connection *connection)
 static void insert_header(struct cs_buffer *request, struct cs_view line)
 {
     const uint8_t *end = memchr(request->data, '\n', request->bytes);
-    CHECK(end != NULL);
+    CHECK(end != nullptr);
     size_t at = (size_t)(end + 1 - request->data);
     size_t moved = request->bytes - at;
     (void)buffer_extend(request, line.bytes);
@@ -223,7 +223,7 @@ static void http_start(void *state, uint32_t client)
 static bool continue_handshake(struct http *http, struct connection *connection)
 {
     const struct plan *plan = http->setup.plan;
-    if (connection->tls == NULL) {
+    if (connection->tls == nullptr) {
         connection->tls = tls_client_new(plan->tls, connection->socket,
                                          plan->endpoints[connection->endpoint].host);
     }
@@ -248,7 +248,7 @@ static void finish_connect(struct http *http, struct connection *connection)
         fail(http, connection, DRIVER_NOT_SENT);
         return;
     }
-    if (http->setup.plan->tls == NULL || continue_handshake(http, connection)) {
+    if (http->setup.plan->tls == nullptr || continue_handshake(http, connection)) {
         connection->is_connected = true;
         send_request(http, connection);
     }
@@ -262,11 +262,11 @@ static ssize_t receive(struct connection *connection)
     ssize_t received = 0;
     do {
         uint8_t *to = buffer_extend(&connection->in, READ_BYTES);
-        received = connection->tls != NULL
+        received = connection->tls != nullptr
                        ? tls_client_receive(connection->tls, to, READ_BYTES)
                        : recv(connection->socket, to, READ_BYTES, 0);
         connection->in.bytes -= READ_BYTES - (received > 0 ? (size_t)received : 0);
-    } while (received > 0 && connection->tls != NULL &&
+    } while (received > 0 && connection->tls != nullptr &&
              SSL_has_pending(connection->tls) == 1);
     return connection->in.bytes > old_bytes ? (ssize_t)(connection->in.bytes - old_bytes)
                                             : received;
@@ -327,7 +327,7 @@ static void http_wait(void *state, uint64_t until_ns)
     uint64_t left_ns = until_ns > now ? until_ns - now : 0;
     if (left_ns > 0 && left_ns < NS_PER_MS) { // epoll_wait() counts whole milliseconds
         struct pollfd polled = {.fd = http->epoll, .events = POLLIN};
-        (void)ppoll(&polled, 1, &(struct timespec){.tv_nsec = (long)left_ns}, NULL);
+        (void)ppoll(&polled, 1, &(struct timespec){.tv_nsec = (long)left_ns}, nullptr);
     }
     int count = epoll_wait(http->epoll, events, EVENTS_MAX,
                            (int)smaller(left_ns / NS_PER_MS, INT_MAX));

@@ -76,7 +76,7 @@ static size_t find_end_of_head(const uint8_t *input, size_t bytes)
 {
     const uint8_t *at = input;
     const uint8_t *end = input + bytes;
-    while (at < end && (at = memchr(at, '\n', (size_t)(end - at))) != NULL) {
+    while (at < end && (at = memchr(at, '\n', (size_t)(end - at))) != nullptr) {
         if (end - at >= 3 && at[1] == '\r' && at[2] == '\n') {
             return (size_t)(at - input) + 3;
         }
@@ -97,7 +97,7 @@ parse_head(struct cs_view bytes, struct http_response *response, struct head *he
     while (at < bytes.bytes) {
         const uint8_t *line = bytes.data + at;
         const uint8_t *end = memchr(line, '\n', bytes.bytes - at);
-        size_t line_bytes = end == NULL ? bytes.bytes - at : (size_t)(end - line);
+        size_t line_bytes = end == nullptr ? bytes.bytes - at : (size_t)(end - line);
         parse_header(view_of(line, line_bytes), response, head);
         at += line_bytes + 1;
     }
@@ -116,13 +116,13 @@ join_chunks(uint8_t *body, size_t bytes, struct http_response *response)
         joined = 0;
         for (uint64_t size = 1; size > 0;) {
             const uint8_t *end = memchr(body + at, '\n', bytes - at);
-            if (end == NULL) {
+            if (end == nullptr) {
                 return HTTP_INCOMPLETE;
             }
             if (!isxdigit(body[at])) {
                 return HTTP_GARBLED;
             }
-            size = strtoull((const char *)body + at, NULL, 16); // ends at the \r
+            size = strtoull((const char *)body + at, nullptr, 16); // ends at the \r
             at = (size_t)(end - body) + 1;
             if (size > HTTP_BODY_BYTES_MAX) {
                 return HTTP_GARBLED;
@@ -145,7 +145,7 @@ join_chunks(uint8_t *body, size_t bytes, struct http_response *response)
 enum http_parse_result
 http_parse_response(uint8_t *input, size_t bytes, struct http_response *out_response)
 {
-    struct head head = {0};
+    struct head head = {};
     *out_response = (struct http_response){.revision = UINT64_MAX};
     size_t head_bytes = find_end_of_head(input, bytes);
     if (head_bytes == 0) {

@@ -101,7 +101,7 @@ static bool take_field(struct cs_view *message, uint64_t wanted, struct field *o
 
 static struct field find_field(struct cs_view message, uint64_t wanted)
 {
-    struct field field = {0};
+    struct field field = {};
     (void)take_field(&message, wanted, &field);
     return field;
 }
@@ -110,7 +110,7 @@ uint32_t protobuf_read_result(enum operation_kind kind,
                               uint64_t key_count,
                               struct cs_view response)
 {
-    struct field field = {0};
+    struct field field = {};
     uint64_t count = 0;
     while (take_field(&response, kind == OPERATION_DELETE ? DELETE_COUNT : RANGE_ITEM,
                       &field)) {
@@ -135,7 +135,7 @@ bool protobuf_is_watch_canceled(struct cs_view response)
 
 bool protobuf_take_event(struct cs_view *response, struct protobuf_event *out_event)
 {
-    struct field event = {0};
+    struct field event = {};
     if (!take_field(response, WATCH_EVENT, &event)) {
         return false;
     }

@@ -23,8 +23,8 @@ static bool open_tls(struct plan *plan, const char *ca_file, struct error *out_e
 {
     (void)signal(SIGPIPE, SIG_IGN); // OpenSSL writes without MSG_NOSIGNAL
     plan->tls = tls_client_context_new(ca_file, out_error);
-    if (plan->tls == NULL || plan->certificate_file == NULL) {
-        return plan->tls != NULL;
+    if (plan->tls == nullptr || plan->certificate_file == nullptr) {
+        return plan->tls != nullptr;
     }
     return (SSL_CTX_use_certificate_chain_file(plan->tls, plan->certificate_file) == 1 &&
             SSL_CTX_use_PrivateKey_file(plan->tls, plan->key_file, SSL_FILETYPE_PEM) ==
@@ -68,10 +68,10 @@ find_server_key(struct plan *plan, const char *ca_file, struct error *out_error)
     }
     consens_client_t *client = consens_client_new_secure(
         endpoints, plan->token, ca_file, out_error->text, sizeof out_error->text);
-    if (client == NULL) {
+    if (client == nullptr) {
         return false;
     }
-    consens_request_t *request = request_of(OP_WHOAMI, NULL, 0, NULL, 0);
+    consens_request_t *request = request_of(OP_WHOAMI, nullptr, 0, nullptr, 0);
     consens_future_t *future = consens_send(client, request);
     const struct consens_answer *answer = consens_future_get(future);
     bool is_accepted =
@@ -89,13 +89,13 @@ bool security_load(struct plan *plan, struct error *out_error)
     struct token token;
     bool reads_variables = plan->protocol < PLAN_ETCD;
     const char *text =
-        reads_variables ? environment_read("CONSENS_TOKEN", texts[0]) : NULL;
-    const char *ca_file = plan->ca_file != NULL || !reads_variables
+        reads_variables ? environment_read("CONSENS_TOKEN", texts[0]) : nullptr;
+    const char *ca_file = plan->ca_file != nullptr || !reads_variables
                               ? plan->ca_file
                               : environment_read("CONSENS_CA", texts[1]);
-    const bool has_token = plan->token_file != NULL || text != NULL;
+    const bool has_token = plan->token_file != nullptr || text != nullptr;
     if (has_token) {
-        if (plan->token_file != NULL
+        if (plan->token_file != nullptr
                 ? !read_token_file(plan->token_file, &token, out_error)
                 : !token_parse(view_of_text(text), &token, out_error)) {
             return false;
@@ -105,7 +105,7 @@ bool security_load(struct plan *plan, struct error *out_error)
     if (plan->is_https) {
         return open_tls(plan, ca_file, out_error);
     }
-    if (!has_token && ca_file == NULL) {
+    if (!has_token && ca_file == nullptr) {
         return true;
     }
     if (plan->protocol != PLAN_ZEROMQ) {
@@ -137,7 +137,7 @@ bool security_create(struct plan *plan, const char *directory, struct error *out
     char ca_path[PATH_BYTES];
     char mark_path[PATH_BYTES];
     char digits[2 * SECRET_BYTES + 1];
-    struct cs_buffer ca = {0};
+    struct cs_buffer ca = {};
     (void)snprintf(secret_path, sizeof secret_path, "%s/secret", directory);
     (void)snprintf(ca_path, sizeof ca_path, "%s/ca.pem", directory);
     (void)snprintf(mark_path, sizeof mark_path, "%s/bootstrap", directory);
@@ -155,5 +155,5 @@ bool security_create(struct plan *plan, const char *directory, struct error *out
 void security_fini(struct plan *plan)
 {
     SSL_CTX_free(plan->tls);
-    plan->tls = NULL;
+    plan->tls = nullptr;
 }

@@ -16,21 +16,21 @@ enum { HOST_BYTES = 256 };
 SSL_CTX *tls_client_context_new(const char *ca_file, struct error *out_error)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
-    CHECK(context != NULL);
+    CHECK(context != nullptr);
     // The system's preferred group may take ten times as long, which outlasts the warm-up.
     char groups[] = "X25519:P-256:P-384";
     (void)SSL_CTX_set1_groups_list(context, groups);
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
     (void)SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
                                         SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     (void)SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN); // as Go's clients do
     (void)SSL_CTX_set_read_ahead(context, 1); // one system call for a record, not two
-    if (ca_file == NULL) {
+    if (ca_file == nullptr) {
         system_cas_trust(context);
     } else if (SSL_CTX_load_verify_file(context, ca_file) != 1) {
         (void)error_set(out_error, "cannot read a certificate from %s", ca_file);
         SSL_CTX_free(context);
-        return NULL;
+        return nullptr;
     }
     return context;
 }
@@ -43,7 +43,7 @@ SSL *tls_client_new(SSL_CTX *context, int socket, const char *host)
     bytes -= bytes > 0 && start[bytes - 1] == '.' ? 1 : 0; // SNI forbids a final dot
     (void)snprintf(bare, sizeof bare, "%.*s", (int)bytes, start);
     SSL *connection = SSL_new(context);
-    CHECK(connection != NULL);
+    CHECK(connection != nullptr);
     CHECK(SSL_set_fd(connection, socket) == 1);
     CHECK(SSL_set1_host(connection, bare) == 1); // recognizes an IP address
     if (host[0] != '[' && strspn(host, "0123456789.") < bytes) {
@@ -60,7 +60,7 @@ static void print_first_failure(const SSL *connection)
     long result = SSL_get_verify_result(connection);
     const char *reason = result != X509_V_OK ? X509_verify_cert_error_string(result)
                                              : ERR_reason_error_string(ERR_peek_error());
-    if (reason != NULL && !atomic_exchange(&is_printed, true)) {
+    if (reason != nullptr && !atomic_exchange(&is_printed, true)) {
         (void)fprintf(
             stderr, "loadtest: a TLS handshake failed: %s%s\n", reason,
             result != X509_V_OK

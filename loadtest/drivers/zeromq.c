@@ -60,7 +60,7 @@ static void open_connection(struct zeromq *zeromq, struct connection *connection
     address_format("tcp://", &zeromq->addresses[connection->endpoint], address,
                    sizeof address);
     connection->socket.handle = zmq_socket(zeromq->context, ZMQ_DEALER);
-    CHECK(connection->socket.handle != NULL);
+    CHECK(connection->socket.handle != nullptr);
     (void)zmq_setsockopt(polled_use(&connection->socket), ZMQ_IPV6, &is_ipv6,
                          sizeof is_ipv6);
     (void)zmq_setsockopt(polled_use(&connection->socket), ZMQ_LINGER, &zero, sizeof zero);
@@ -76,7 +76,7 @@ static void open_connection(struct zeromq *zeromq, struct connection *connection
                        ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
     CHECK(zmq_socket_monitor(polled_use(&connection->socket), monitor, events) == 0);
     connection->monitor.handle = zmq_socket(zeromq->context, ZMQ_PAIR);
-    CHECK(connection->monitor.handle != NULL);
+    CHECK(connection->monitor.handle != nullptr);
     CHECK(zmq_connect(polled_use(&connection->monitor), monitor) == 0);
     // command_line.c has validated the address.
     CHECK(zmq_connect(polled_use(&connection->socket), address) == 0);
@@ -101,15 +101,15 @@ static void make_poll_set(struct zeromq *zeromq)
 static void *zeromq_open(const struct driver_setup *setup)
 {
     struct zeromq *zeromq = calloc(1, sizeof *zeromq);
-    CHECK(zeromq != NULL);
+    CHECK(zeromq != nullptr);
     zeromq->setup = *setup;
     CHECK(setup->plan->endpoint_count > 0);
     zeromq->context = zmq_ctx_new();
-    CHECK(zeromq->context != NULL);
+    CHECK(zeromq->context != nullptr);
     zeromq->sequences = calloc(setup->client_count, sizeof *zeromq->sequences);
     zeromq->is_in_flight = calloc(setup->client_count, sizeof *zeromq->is_in_flight);
-    CHECK(zeromq->sequences != NULL);
-    CHECK(zeromq->is_in_flight != NULL);
+    CHECK(zeromq->sequences != nullptr);
+    CHECK(zeromq->is_in_flight != nullptr);
     for (uint32_t i = 0; i < setup->plan->endpoint_count; i++) {
         // libzmq keeps trying a name that is not known yet.
         (void)driver_resolve(&setup->plan->endpoints[i], &zeromq->addresses[i]);
@@ -157,7 +157,7 @@ static void set_timer(const struct zeromq *zeromq, uint64_t until_ns)
 {
     const struct itimerspec when = {.it_value = {.tv_sec = (time_t)(until_ns / NS_PER_S),
                                                  .tv_nsec = (long)(until_ns % NS_PER_S)}};
-    (void)timerfd_settime(zeromq->timer, TFD_TIMER_ABSTIME, &when, NULL);
+    (void)timerfd_settime(zeromq->timer, TFD_TIMER_ABSTIME, &when, nullptr);
 }
 
 /* libzmq does not reliably tell a missing token from a port of another protocol. */
@@ -178,10 +178,10 @@ static const char *disconnection_cause(const struct plan *plan,
 static bool has_broken(const struct zeromq *zeromq, struct connection *connection)
 {
     uint8_t event[64];
-    const char *cause = NULL;
+    const char *cause = nullptr;
     bool is_new = now_ns() - connection->opened_ns < RECONNECT_MS * NS_PER_MS;
-    while (cause == NULL && zmq_recv(polled_use(&connection->monitor), event,
-                                     sizeof event, ZMQ_DONTWAIT) >= 0) {
+    while (cause == nullptr && zmq_recv(polled_use(&connection->monitor), event,
+                                        sizeof event, ZMQ_DONTWAIT) >= 0) {
         uint16_t kind = 0; // in the event's first frame; the second holds an address
         memcpy(&kind, event, sizeof kind);
         if (kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
@@ -192,10 +192,10 @@ static bool has_broken(const struct zeromq *zeromq, struct connection *connectio
             cause = "no connection could be made; check the host and the port";
         }
     }
-    if (cause != NULL) {
+    if (cause != nullptr) {
         driver_set_cause(&zeromq->setup, connection->endpoint, view_of_text(cause));
     }
-    return cause != NULL;
+    return cause != nullptr;
 }
 
 /* Returns the client that awaits this request id, or UINT32_MAX if none does. */
@@ -211,7 +211,7 @@ static uint32_t client_of(const struct zeromq *zeromq, uint64_t id)
 static void receive(struct zeromq *zeromq, struct cs_view bytes)
 {
     struct message_responses responses;
-    struct driver_operation first = {0};
+    struct driver_operation first = {};
     uint64_t id = 0;
     if (!message_open(bytes, &responses)) {
         return; // its operations time out
@@ -251,7 +251,7 @@ static void receive_all(struct zeromq *zeromq, struct connection *connection)
 
 static void close_connection(struct connection *connection)
 {
-    (void)zmq_socket_monitor(polled_use(&connection->socket), NULL, 0);
+    (void)zmq_socket_monitor(polled_use(&connection->socket), nullptr, 0);
     (void)zmq_close(polled_use(&connection->monitor));
     (void)zmq_close(polled_use(&connection->socket));
 }

@@ -44,7 +44,7 @@ static void accept_connection(struct relay *relay, int port)
     if (end == ENDS_MAX) {
         program_fail("cannot accept", "too many connections");
     }
-    const int client = accept(relay->polled[ENDS_MAX].fd, NULL, NULL);
+    const int client = accept(relay->polled[ENDS_MAX].fd, nullptr, nullptr);
     if (client < 0) {
         program_fail_errno("cannot accept");
     }
@@ -92,7 +92,8 @@ static long deliver_due(struct relay *relay)
 static void forward(struct relay *relay, int port, int delay_us)
 {
     const struct timespec wait = {.tv_nsec = deliver_due(relay)};
-    if (ppoll(relay->polled, ENDS_MAX + 1, wait.tv_nsec > 0 ? &wait : NULL, NULL) < 0) {
+    if (ppoll(relay->polled, ENDS_MAX + 1, wait.tv_nsec > 0 ? &wait : nullptr, nullptr) <
+        0) {
         program_fail_errno("cannot wait");
     }
     const uint64_t due_ns = stats_now_ns() + (uint64_t)delay_us * 1000;
@@ -114,10 +115,10 @@ int main(int argc, char **argv)
     int to = 0;
     int delay_us = 500;
     const struct program_flag flags[] = {
-        {"from", "the port to listen on", &from, NULL},
-        {"to", "the port to connect to", &to, NULL},
-        {"us", "the delay in each direction, under a second", &delay_us, NULL},
-        {NULL, NULL, NULL, NULL},
+        {"from", "the port to listen on", &from, nullptr},
+        {"to", "the port to connect to", &to, nullptr},
+        {"us", "the delay in each direction, under a second", &delay_us, nullptr},
+        {nullptr, nullptr, nullptr, nullptr},
     };
     program_read_flags(argc, argv, flags);
     if (from == 0 || from > UINT16_MAX || to == 0 || to > UINT16_MAX ||

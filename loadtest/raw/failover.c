@@ -66,19 +66,19 @@ static bool probe_connect(struct probe *probe, int port)
 /* Returns an idle or a new connection to `survivor`, or NULL if none is available. */
 static struct probe *find_idle(struct run *run, int survivor)
 {
-    struct probe *unused = NULL;
+    struct probe *unused = nullptr;
     for (int i = 0; i < PROBES_MAX; i++) {
         struct probe *probe = &run->probes[i];
         if (probe->socket < 0) {
-            unused = unused == NULL ? probe : unused;
+            unused = unused == nullptr ? probe : unused;
         } else if (probe->sent_ns == 0 && probe->survivor == survivor) {
             return probe;
         }
     }
-    if (unused != NULL) {
+    if (unused != nullptr) {
         unused->survivor = survivor;
         if (!probe_connect(unused, run->ports[survivor])) {
-            return NULL;
+            return nullptr;
         }
     }
     return unused;
@@ -90,7 +90,7 @@ static void send_put(struct run *run)
     const int survivor = (int)(run->sent_count % SURVIVOR_COUNT);
     run->sent_count++;
     struct probe *probe = find_idle(run, survivor);
-    if (probe == NULL) {
+    if (probe == nullptr) {
         return;
     }
     const int bytes = snprintf(request, sizeof request,
@@ -112,14 +112,15 @@ static bool is_reply_complete(struct probe *probe, int *out_status)
     const char *head_end = strstr(probe->reply, "\r\n\r\n");
     const char *length = strstr(probe->reply, length_name);
     *out_status = 0;
-    if (head_end == NULL) {
+    if (head_end == nullptr) {
         return probe->reply_bytes == REPLY_BYTES_MAX;
     }
-    if (length == NULL || strncmp(probe->reply, "HTTP/1.1 ", 9) != 0) {
+    if (length == nullptr || strncmp(probe->reply, "HTTP/1.1 ", 9) != 0) {
         return true;
     }
-    const unsigned long body_bytes = strtoul(length + sizeof length_name - 1, NULL, 10);
-    *out_status = (int)strtol(probe->reply + 9, NULL, 10);
+    const unsigned long body_bytes =
+        strtoul(length + sizeof length_name - 1, nullptr, 10);
+    *out_status = (int)strtol(probe->reply + 9, nullptr, 10);
     return probe->reply_bytes >= (size_t)(head_end - probe->reply) + 4 + body_bytes;
 }
 
@@ -148,7 +149,7 @@ static void receive_reply(struct run *run, struct probe *probe)
     }
     probe->sent_ns = 0;
     probe->reply_bytes = 0;
-    if (status == 0 || strstr(probe->reply, "Connection: close") != NULL) {
+    if (status == 0 || strstr(probe->reply, "Connection: close") != nullptr) {
         probe_close(probe);
     }
 }
@@ -195,12 +196,12 @@ int main(int argc, char **argv)
     int every_ms = 2;
     int seconds = 15;
     const struct program_flag flags[] = {
-        {"leader-pid", "the process to kill", &leader, NULL},
-        {"port-a", "HTTP port of a survivor", &run.ports[0], NULL},
-        {"port-b", "HTTP port of the other", &run.ports[1], NULL},
-        {"every", "milliseconds between PUTs", &every_ms, NULL},
-        {"seconds", "give up after", &seconds, NULL},
-        {0},
+        {"leader-pid", "the process to kill", &leader, nullptr},
+        {"port-a", "HTTP port of a survivor", &run.ports[0], nullptr},
+        {"port-b", "HTTP port of the other", &run.ports[1], nullptr},
+        {"every", "milliseconds between PUTs", &every_ms, nullptr},
+        {"seconds", "give up after", &seconds, nullptr},
+        {},
     };
     program_read_flags(argc, argv, flags);
     if (leader <= 1 || run.ports[0] == 0 || run.ports[1] == 0 || every_ms < 1) {

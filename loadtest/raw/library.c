@@ -89,13 +89,13 @@ int main(int argc, char **argv)
     int at_most_once = 0;
     int sessions = 0;
     const struct program_flag flags[] = {
-        {"endpoints", "client ports", NULL, &endpoints},
-        {"mix", "put or get", NULL, &mix},
-        {"calls", "in flight, 1 to 1024", &calls, NULL},
-        {"ms", "how long", &ms, NULL},
-        {"at-most-once", "1: puts without a session", &at_most_once, NULL},
-        {"sessions", "at most; 0: the default", &sessions, NULL},
-        {NULL, NULL, NULL, NULL},
+        {"endpoints", "client ports", nullptr, &endpoints},
+        {"mix", "put or get", nullptr, &mix},
+        {"calls", "in flight, 1 to 1024", &calls, nullptr},
+        {"ms", "how long", &ms, nullptr},
+        {"at-most-once", "1: puts without a session", &at_most_once, nullptr},
+        {"sessions", "at most; 0: the default", &sessions, nullptr},
+        {nullptr, nullptr, nullptr, nullptr},
     };
     program_read_flags(argc, argv, flags);
     const bool is_put = strcmp(mix, "put") == 0;
@@ -108,7 +108,7 @@ int main(int argc, char **argv)
     run.client = token == nullptr ? consens_client_new(endpoints, error, sizeof error)
                                   : consens_client_new_secure(endpoints, token, nullptr,
                                                               error, sizeof error);
-    if (run.client == NULL) {
+    if (run.client == nullptr) {
         program_fail("cannot create a client", error);
     }
     if (sessions > 0) {
@@ -125,7 +125,7 @@ int main(int argc, char **argv)
     const struct itimerval timer = {
         .it_value = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000L}};
     program_stop_after(0); // only installs the handlers: alarm() is too coarse
-    (void)setitimer(ITIMER_REAL, &timer, NULL);
+    (void)setitimer(ITIMER_REAL, &timer, nullptr);
     const uint64_t count = call(&run, UINT64_MAX);
     const double elapsed_s = (double)(stats_now_ns() - started_ns) / 1e9;
     qsort(run.elapsed_ns, run.sample_count, sizeof run.elapsed_ns[0], stats_compare);

@@ -118,7 +118,8 @@ static void start_node(struct node *nodes, int index)
     struct node *node = &nodes[index];
     const int listener = loopback_listen(0);
     node->client_socket = loopback_connect(loopback_port(listener));
-    node->server_socket = node->client_socket < 0 ? -1 : accept(listener, NULL, NULL);
+    node->server_socket =
+        node->client_socket < 0 ? -1 : accept(listener, nullptr, nullptr);
     node->pid = node->server_socket < 0 ? -1 : fork();
     if (node->pid < 0) {
         program_fail_errno("cannot start a node");
@@ -152,16 +153,16 @@ int main(int argc, char **argv)
     const char *mix = "put";
     int ms = 1000;
     const struct program_flag flags[] = {
-        {"mix", "put or get", NULL, &mix},
-        {"ms", "how long", &ms, NULL},
-        {NULL, NULL, NULL, NULL},
+        {"mix", "put or get", nullptr, &mix},
+        {"ms", "how long", &ms, nullptr},
+        {nullptr, nullptr, nullptr, nullptr},
     };
     program_read_flags(argc, argv, flags);
     const bool is_put = strcmp(mix, "put") == 0;
     if (!is_put && strcmp(mix, "get") != 0) {
         program_usage(argv[0], flags);
     }
-    struct node nodes[NODES] = {0};
+    struct node nodes[NODES] = {};
     for (int i = 0; i < NODES; i++) {
         nodes[i].log = is_put ? open_log() : -1;
         start_node(nodes, i);
@@ -170,7 +171,7 @@ int main(int argc, char **argv)
     (void)printf("rate=%.0f\n", measure_rate(nodes[LEADER].client_socket, ms));
     for (int i = LEADER; i >= 0; i--) {
         (void)kill(nodes[i].pid, SIGKILL);
-        (void)waitpid(nodes[i].pid, NULL, 0);
+        (void)waitpid(nodes[i].pid, nullptr, 0);
     }
     return 0;
 }

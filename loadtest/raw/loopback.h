@@ -47,7 +47,7 @@ static inline int loopback_listen(int port)
 
 static inline int loopback_port(int listener)
 {
-    struct sockaddr_in address = {0};
+    struct sockaddr_in address = {};
     socklen_t bytes = sizeof address;
     (void)getsockname(listener, (struct sockaddr *)&address, &bytes);
     return ntohs(address.sin_port);

@@ -39,7 +39,7 @@ static uint64_t read_number(const char *name)
 {
     const char *text = find_variable(name);
     int number = 0;
-    if (text != NULL &&
+    if (text != nullptr &&
         !program_set_flag(&(struct program_flag){.number = &number}, text)) {
         program_fail(name, "expected a whole number, 0 or more");
     }
@@ -67,7 +67,7 @@ static uint64_t draw_sync_ns(void)
 /* Queues the bytes behind all earlier ones. Returns when the call may end, or 0 for at once. */
 static uint64_t enqueue(uint64_t bytes, uint64_t latency_ns)
 {
-    if (switch_path != NULL && access(switch_path, F_OK) != 0) {
+    if (switch_path != nullptr && access(switch_path, F_OK) != 0) {
         return 0;
     }
     const uint64_t now_ns = stats_now_ns();
@@ -86,7 +86,7 @@ static void sleep_until(uint64_t end_ns)
     const struct timespec end = {.tv_sec = (time_t)(end_ns / NS_PER_SECOND),
                                  .tv_nsec = (long)(end_ns % NS_PER_SECOND)};
     while (stats_now_ns() < end_ns) {
-        (void)clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &end, NULL);
+        (void)clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &end, nullptr);
     }
 }
 

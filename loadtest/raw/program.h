@@ -40,13 +40,13 @@ static inline bool program_must_stop(void)
 /* Omits SA_RESTART, so that a blocking call returns and its loop checks program_must_stop(). */
 static inline void program_stop_after(int seconds)
 {
-    struct sigaction action = {0};
+    struct sigaction action = {};
     action.sa_handler = program_request_stop;
-    (void)sigaction(SIGTERM, &action, NULL);
-    (void)sigaction(SIGINT, &action, NULL);
-    (void)sigaction(SIGALRM, &action, NULL);
+    (void)sigaction(SIGTERM, &action, nullptr);
+    (void)sigaction(SIGINT, &action, nullptr);
+    (void)sigaction(SIGALRM, &action, nullptr);
     action.sa_handler = SIG_IGN;
-    (void)sigaction(SIGPIPE, &action, NULL);
+    (void)sigaction(SIGPIPE, &action, nullptr);
     (void)alarm((unsigned)seconds);
 }
 
@@ -67,8 +67,8 @@ static inline void program_stop_after(int seconds)
 static inline void program_usage(const char *program, const struct program_flag *flags)
 {
     (void)fprintf(stderr, "usage: %s [--FLAG VALUE]...\n", program);
-    for (const struct program_flag *flag = flags; flag->name != NULL; flag++) {
-        if (flag->number != NULL) {
+    for (const struct program_flag *flag = flags; flag->name != nullptr; flag++) {
+        if (flag->number != nullptr) {
             (void)fprintf(stderr, "  --%-12s %s [%d]\n", flag->name, flag->help,
                           *flag->number);
         } else {
@@ -81,11 +81,11 @@ static inline void program_usage(const char *program, const struct program_flag 
 
 static inline bool program_set_flag(const struct program_flag *flag, const char *value)
 {
-    if (flag->text != NULL) {
+    if (flag->text != nullptr) {
         *flag->text = value;
         return true;
     }
-    char *end = NULL;
+    char *end = nullptr;
     errno = 0;
     const long number = strtol(value, &end, 10);
     if (errno != 0 || end == value || *end != '\0' || number < 0 || number > INT_MAX) {
@@ -101,11 +101,12 @@ program_read_flags(int argc, char **argv, const struct program_flag *flags)
 {
     for (int i = 1; i < argc; i += 2) {
         const struct program_flag *flag = flags;
-        while (flag->name != NULL &&
+        while (flag->name != nullptr &&
                (strncmp(argv[i], "--", 2) != 0 || strcmp(argv[i] + 2, flag->name) != 0)) {
             flag++;
         }
-        if (flag->name == NULL || i + 1 == argc || !program_set_flag(flag, argv[i + 1])) {
+        if (flag->name == nullptr || i + 1 == argc ||
+            !program_set_flag(flag, argv[i + 1])) {
             program_usage(argv[0], flags);
         }
     }

@@ -53,12 +53,12 @@ static void release_late(int listener, int delay_ms, pid_t program)
 {
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     while (getppid() == program) {
-        struct seccomp_notif call = {0};
+        struct seccomp_notif call = {};
         if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) == 0) {
             struct seccomp_notif_resp response = {.id = call.id,
                                                   .flags =
                                                       SECCOMP_USER_NOTIF_FLAG_CONTINUE};
-            (void)poll(NULL, 0, delay_ms);
+            (void)poll(nullptr, 0, delay_ms);
             (void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
         } else if (errno != ENOENT && errno != EINTR) {
             program_fail_errno("cannot wait for a sync");

@@ -175,7 +175,7 @@ static void record_changes(struct run *run, const struct response *reply)
         if (item.value.bytes == TIME_DIGITS) {
             char time[TIME_DIGITS + 1] = "";
             memcpy(time, item.value.data, TIME_DIGITS);
-            add(&run->watches, strtoull(time, NULL, 10));
+            add(&run->watches, strtoull(time, nullptr, 10));
         }
     }
 }
@@ -206,10 +206,10 @@ static void parse_line(struct run *run, struct stream *stream, const char *line)
 {
     static const char value[] = "\"value\":\"";
     const char *at = strstr(line, value);
-    if (at != NULL) {
-        add(&run->lines, strtoull(at + sizeof value - 1, NULL, 10));
+    if (at != nullptr) {
+        add(&run->lines, strtoull(at + sizeof value - 1, nullptr, 10));
     }
-    if (!stream->has_synced && strstr(line, "\"sync\"") != NULL) {
+    if (!stream->has_synced && strstr(line, "\"sync\"") != nullptr) {
         stream->has_synced = true;
         run->synced++;
     }
@@ -225,8 +225,8 @@ static void receive_lines(struct run *run, struct stream *stream)
     stream->bytes += (size_t)count;
     stream->text[stream->bytes] = '\0';
     char *line = stream->text;
-    char *end = NULL;
-    while ((end = strchr(line, '\n')) != NULL) {
+    char *end = nullptr;
+    while ((end = strchr(line, '\n')) != nullptr) {
         *end = '\0';
         parse_line(run, stream, line);
         line = end + 1;
@@ -282,7 +282,7 @@ static void *write_all(void *context)
         (void)zmq_poll(&item, 1, 1);
         receive_messages(run, run->writer);
     }
-    return NULL;
+    return nullptr;
 }
 
 static void measure(struct run *run, int seconds)
@@ -294,13 +294,13 @@ static void measure(struct run *run, int seconds)
     run->started_ns = stats_now_ns();
     run->end_ns =
         run->started_ns + (uint64_t)seconds * 1000000000u + (uint64_t)5 * NS_PER_S;
-    if (pthread_create(&writer, NULL, write_all, run) != 0) {
+    if (pthread_create(&writer, nullptr, write_all, run) != 0) {
         program_fail("cannot write", "no thread");
     }
     while (has_time(run) && !has_all_events(run)) {
         poll_watchers(run);
     }
-    (void)pthread_join(writer, NULL);
+    (void)pthread_join(writer, nullptr);
 }
 
 int main(int argc, char **argv)
@@ -312,13 +312,13 @@ int main(int argc, char **argv)
     run.watch_count = 10000;
     run.stream_count = 500;
     const struct program_flag flags[] = {
-        {"endpoint", "client port", NULL, &endpoint},
-        {"port", "of HTTP", &run.port, NULL},
-        {"watches", "over ZeroMQ", &run.watch_count, NULL},
-        {"streams", "over HTTP", &run.stream_count, NULL},
-        {"rate", "PUTs a second", &rate, NULL},
-        {"seconds", "how long", &seconds, NULL},
-        {NULL, NULL, NULL, NULL},
+        {"endpoint", "client port", nullptr, &endpoint},
+        {"port", "of HTTP", &run.port, nullptr},
+        {"watches", "over ZeroMQ", &run.watch_count, nullptr},
+        {"streams", "over HTTP", &run.stream_count, nullptr},
+        {"rate", "PUTs a second", &rate, nullptr},
+        {"seconds", "how long", &seconds, nullptr},
+        {nullptr, nullptr, nullptr, nullptr},
     };
     program_read_flags(argc, argv, flags);
     if (run.watch_count > WATCHES_PER_CLIENT * CLIENTS_MAX ||

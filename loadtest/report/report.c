@@ -64,7 +64,7 @@ static void print_latencies(FILE *out,
                             const char *name,
                             const struct histogram *latency)
 {
-    if (latency == NULL || histogram_total(latency) == 0) {
+    if (latency == nullptr || histogram_total(latency) == 0) {
         return;
     }
     (void)fprintf(out, "  %-7s %12" PRIu64, name, histogram_total(latency));
@@ -212,7 +212,7 @@ void report_print_text(FILE *out, const struct report *report)
         (void)fprintf(out, "  the run's keys stay in the store, under the prefix %s\n",
                       report->plan->prefix);
     }
-    if (report->check_details != NULL) {
+    if (report->check_details != nullptr) {
         (void)fputs(report->check_details, out);
     }
 }
@@ -245,7 +245,7 @@ static void put_verdict(struct json *json, const struct report *report)
     json_put_bool(json, "ran_as_asked", verdict.warning_count == 0);
     json_open_array(json, "warnings");
     for (uint32_t i = 0; i < verdict.warning_count; i++) {
-        json_open_object(json, NULL);
+        json_open_object(json, nullptr);
         json_put_text(json, "kind", verdict.warnings[i].kind);
         json_put_text(json, "text", verdict.warnings[i].text);
         json_close_object(json);
@@ -271,8 +271,8 @@ static void put_plan(struct json *json, const struct report *report)
     json_put_u64(json, "duration_ms", plan->duration_ms);
     json_put_u64(json, "timeout_ms", plan->timeout_ms);
     json_open_array(json, "value_bytes");
-    json_put_u64(json, NULL, plan->value_bytes_min);
-    json_put_u64(json, NULL, plan->value_bytes_max);
+    json_put_u64(json, nullptr, plan->value_bytes_min);
+    json_put_u64(json, nullptr, plan->value_bytes_max);
     json_close_array(json);
     json_put_u64(json, "keys", plan->key_count);
     put_fixed(json, "zipf", 3, plan->zipf_exponent);
@@ -295,9 +295,9 @@ static void put_curve(struct json *json, const struct histogram *latency)
          total /= 2) {
         for (int i = 0; i < 4; i++) {
             double percent = 100 - left * (1 - 0.125 * i);
-            json_open_array(json, NULL);
-            put_fixed(json, NULL, 5, percent);
-            put_us(json, NULL, histogram_percentile(latency, percent));
+            json_open_array(json, nullptr);
+            put_fixed(json, nullptr, 5, percent);
+            put_us(json, nullptr, histogram_percentile(latency, percent));
             json_close_array(json);
         }
         left /= 2;
@@ -326,7 +326,7 @@ static void put_latencies(struct json *json, const struct worker_counts *counts)
     json_open_object(json, "latency");
     put_latency(json, "all", counts->all);
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
-        if (counts->latency[i] != NULL) {
+        if (counts->latency[i] != nullptr) {
             put_latency(json, operation_kind_name(i), counts->latency[i]);
         }
     }
@@ -360,13 +360,13 @@ static void put_intervals(struct json *json, const struct worker_counts *counts)
             left_ns < counts->interval_ns ? left_ns : counts->interval_ns;
         double seconds = (double)length_ns / (double)NS_PER_S;
         const struct histogram *latency = counts->intervals[i].latency;
-        json_open_array(json, NULL);
-        put_fixed(json, NULL, 3, (double)from_ns / (double)NS_PER_S + seconds / 2);
-        put_fixed(json, NULL, 1, (double)histogram_total(latency) / seconds);
-        put_us(json, NULL, histogram_percentile(latency, 50));
-        put_us(json, NULL, histogram_percentile(latency, 99));
-        put_us(json, NULL, histogram_max(latency));
-        json_put_u64(json, NULL, atomic_load(&counts->intervals[i].failed));
+        json_open_array(json, nullptr);
+        put_fixed(json, nullptr, 3, (double)from_ns / (double)NS_PER_S + seconds / 2);
+        put_fixed(json, nullptr, 1, (double)histogram_total(latency) / seconds);
+        put_us(json, nullptr, histogram_percentile(latency, 50));
+        put_us(json, nullptr, histogram_percentile(latency, 99));
+        put_us(json, nullptr, histogram_max(latency));
+        json_put_u64(json, nullptr, atomic_load(&counts->intervals[i].failed));
         json_close_array(json);
     }
     json_close_array(json);
@@ -377,7 +377,7 @@ static void put_faults_and_servers(struct json *json, const struct report *repor
     json_open_array(json, "faults");
     for (uint32_t i = 0; i < report->fault_count; i++) {
         const struct nemesis_fault *fault = &report->faults[i];
-        json_open_object(json, NULL);
+        json_open_object(json, nullptr);
         json_put_text(json, "kind", nemesis_fault_name(fault->kind));
         json_put_u64(json, "node", fault->node + 1);
         put_fixed(json, "from_s", 3, fault_second(report, fault->from_ns));
@@ -387,7 +387,7 @@ static void put_faults_and_servers(struct json *json, const struct report *repor
     json_close_array(json);
     json_open_array(json, "servers");
     for (uint32_t i = 0; i < report->server_count; i++) {
-        json_open_object(json, NULL);
+        json_open_object(json, nullptr);
         put_fixed(json, "cpu_percent", 1, cpu_percent(report, i));
         put_fixed(json, "rss_mb", 1, (double)report->servers[i].rss_kb / 1024);
         put_fixed(json, "rss_mb_max", 1, (double)report->servers[i].rss_kb_max / 1024);
@@ -437,7 +437,7 @@ void report_print_html(FILE *out, const struct report *report)
 {
     static const char placeholder[] = "@REPORT@";
     const char *at = strstr(report_page, placeholder);
-    CHECK(at != NULL);
+    CHECK(at != nullptr);
     (void)fwrite(report_page, 1, (size_t)(at - report_page), out);
     report_print_json(out, report);
     (void)fputs(at + strlen(placeholder), out);

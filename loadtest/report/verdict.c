@@ -95,7 +95,7 @@ static void warn_of_load(struct verdict *verdict, const struct report *report)
     }
     warn_of_last_outage(verdict, report);
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
-        if (counts->latency[i] != NULL && histogram_total(counts->latency[i]) == 0) {
+        if (counts->latency[i] != nullptr && histogram_total(counts->latency[i]) == 0) {
             warn(verdict, "no_success", "no %s succeeded during the measurement",
                  operation_kind_name(i));
         }
@@ -111,18 +111,18 @@ warn_of_endpoint(struct verdict *verdict, const struct report *report, uint32_t 
     const char *host = report->plan->endpoints[index].host;
     unsigned port = report->plan->endpoints[index].port;
     bool has_faults = report->fault_count > 0;
-    if (counts->completed == 0 && cause == NULL) {
+    if (counts->completed == 0 && cause == nullptr) {
         warn(verdict, "endpoint_unused",
              "%s:%u got no request; raise --clients or --connections", host, port);
     } else if (counts->succeeded == 0) {
         warn(verdict, "endpoint_silent",
              "%s:%u served nothing during the measurement%s%s", host, port,
-             cause == NULL ? "" : ": ", cause == NULL ? "" : cause);
+             cause == nullptr ? "" : ": ", cause == nullptr ? "" : cause);
     } else if (counts->failed > (has_faults ? counts->failed_by_outage : 0)) {
         warn(verdict, "endpoint_failed",
              "%s:%u failed %s in the whole run, for example: %s", host, port,
              plural_of(counts->failed, "operation").text, cause);
-    } else if (cause != NULL && !has_faults) {
+    } else if (cause != nullptr && !has_faults) {
         warn(verdict, "endpoint_failed", "%s:%u failed between requests: %s", host, port,
              cause);
     }

@@ -15,22 +15,22 @@ enum { FIELD_BYTES = 32, BUFFER_BYTES = 1 << 20 };
 bool history_recorder_open(struct history_recorder *history, const struct plan *plan)
 {
     history->prefix = plan->prefix;
-    history->is_temporary = plan->history_path == NULL;
+    history->is_temporary = plan->history_path == nullptr;
     if (history->is_temporary) {
         // NOLINTNEXTLINE(concurrency-mt-unsafe): the workers have not started yet
         const char *directory = getenv("TMPDIR");
         (void)snprintf(history->path, sizeof history->path, "%s/loadtest-history.XXXXXX",
-                       directory == NULL ? "/tmp" : directory);
+                       directory == nullptr ? "/tmp" : directory);
         int file = mkstemp(history->path);
-        history->file = file < 0 ? NULL : fdopen(file, "w");
+        history->file = file < 0 ? nullptr : fdopen(file, "w");
     } else {
         (void)snprintf(history->path, sizeof history->path, "%s", plan->history_path);
         history->file = fopen(history->path, "w");
     }
-    if (history->file == NULL) {
+    if (history->file == nullptr) {
         return false;
     }
-    (void)setvbuf(history->file, NULL, _IOFBF, BUFFER_BYTES);
+    (void)setvbuf(history->file, nullptr, _IOFBF, BUFFER_BYTES);
     return true;
 }
 
@@ -122,7 +122,7 @@ static enum history_check close_and_check(struct history_recorder *history, FILE
     const struct judge_ways options = {true, true, JUDGE_STEPS_DEFAULT};
     bool is_written = ferror(history->file) == 0;
     is_written = fclose(history->file) == 0 && is_written;
-    history->file = NULL;
+    history->file = nullptr;
     if (!is_written) {
         (void)fprintf(stderr, "loadtest: %s: the history could not be written\n",
                       history->path);
@@ -158,7 +158,7 @@ enum history_check history_recorder_check(struct history_recorder *history,
 {
     size_t bytes = 0;
     FILE *out = open_memstream(out_details, &bytes);
-    CHECK(out != NULL);
+    CHECK(out != nullptr);
     enum history_check check = close_and_check(history, out);
     CHECK(fclose(out) == 0);
     return check;

@@ -26,7 +26,7 @@ static void add_endpoint(struct worker_endpoint *into, const struct worker_endpo
 static void add_counts(struct worker_counts *into, const struct worker_counts *from)
 {
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
-        if (from->latency[i] != NULL) {
+        if (from->latency[i] != nullptr) {
             histogram_merge(into->latency[i], from->latency[i]);
             histogram_merge(into->all, from->latency[i]);
         }
@@ -57,7 +57,7 @@ static void runner_init(struct runner *runner, const struct runner_setup *setup)
 {
     runner->count = setup->plan->threads;
     runner->workers = calloc(runner->count, sizeof *runner->workers);
-    CHECK(runner->workers != NULL);
+    CHECK(runner->workers != nullptr);
     for (uint32_t i = 0; i < runner->count; i++) {
         worker_init(&runner->workers[i], setup->plan, setup->history, i);
     }
@@ -74,7 +74,7 @@ static void runner_fini(struct runner *runner)
 static void sleep_one_tick(void)
 {
     const struct timespec tick = {.tv_nsec = (long)(RUNNER_TICK_MS * NS_PER_MS)};
-    (void)nanosleep(&tick, NULL);
+    (void)nanosleep(&tick, nullptr);
 }
 
 static void run_workers(struct runner *runner, const struct runner_setup *setup)
@@ -83,11 +83,11 @@ static void run_workers(struct runner *runner, const struct runner_setup *setup)
         struct worker *worker = &runner->workers[i];
         worker->end_ns = runner->end_ns;
         worker->measure_ns = runner->measure_ns;
-        CHECK(pthread_create(&worker->thread, NULL, worker_run, worker) == 0);
+        CHECK(pthread_create(&worker->thread, nullptr, worker_run, worker) == 0);
     }
     for (uint32_t running = runner->count; running > 0;) {
         sleep_one_tick();
-        if (setup->tick != NULL) {
+        if (setup->tick != nullptr) {
             setup->tick(setup->context, runner, now_ns());
         }
         running = 0;
@@ -96,15 +96,15 @@ static void run_workers(struct runner *runner, const struct runner_setup *setup)
         }
     }
     for (uint32_t i = 0; i < runner->count; i++) {
-        CHECK(pthread_join(runner->workers[i].thread, NULL) == 0);
+        CHECK(pthread_join(runner->workers[i].thread, nullptr) == 0);
     }
 }
 
 bool runner_preload(const struct runner_setup *setup, struct worker_counts *out_counts)
 {
-    struct runner runner = {0};
+    struct runner runner = {};
     struct runner_setup quiet = *setup;
-    quiet.tick = NULL;
+    quiet.tick = nullptr;
     worker_counts_init(out_counts, setup->plan);
     runner_init(&runner, setup);
     runner.end_ns = now_ns() + PRELOAD_MS_MAX * NS_PER_MS;
@@ -127,7 +127,7 @@ bool runner_preload(const struct runner_setup *setup, struct worker_counts *out_
 void runner_measure(const struct runner_setup *setup, struct worker_counts *out_counts)
 {
     const struct plan *plan = setup->plan;
-    struct runner runner = {0};
+    struct runner runner = {};
     worker_counts_init(out_counts, plan);
     runner_init(&runner, setup);
     // The schedule begins one tick from now, which gives the threads time to start.

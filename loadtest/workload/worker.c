@@ -35,7 +35,8 @@ void worker_counts_init(struct worker_counts *counts, const struct plan *plan)
     counts->all = histogram_new(HISTOGRAM_FINE_BITS);
     counts->refusals = histogram_new(HISTOGRAM_FINE_BITS);
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
-        counts->latency[i] = plan->mix[i] > 0 ? histogram_new(HISTOGRAM_FINE_BITS) : NULL;
+        counts->latency[i] =
+            plan->mix[i] > 0 ? histogram_new(HISTOGRAM_FINE_BITS) : nullptr;
     }
     for (uint32_t i = 0; i < counts->interval_count; i++) {
         counts->intervals[i].latency = histogram_new(HISTOGRAM_COARSE_BITS);
@@ -74,7 +75,7 @@ const char *worker_counts_cause(const struct worker_counts *counts, uint32_t end
     if (counts->causes[endpoint].text[0] != '\0' && !is_persistent(failure)) {
         return counts->causes[endpoint].text;
     }
-    return failure == CS_OK ? NULL : driver_result_text(failure);
+    return failure == CS_OK ? nullptr : driver_result_text(failure);
 }
 
 void worker_endpoint_record_failure(struct worker_endpoint *endpoint, uint32_t result)
@@ -120,9 +121,9 @@ void worker_init(struct worker *worker,
     worker->clients = calloc(worker->client_count, sizeof *worker->clients);
     worker->operations = calloc(count, sizeof *worker->operations);
     worker->idle = calloc(worker->client_count, sizeof *worker->idle);
-    CHECK(worker->clients != NULL);
-    CHECK(worker->operations != NULL);
-    CHECK(worker->idle != NULL);
+    CHECK(worker->clients != nullptr);
+    CHECK(worker->operations != nullptr);
+    CHECK(worker->idle != nullptr);
     for (uint32_t i = 0; i < worker->client_count; i++) {
         worker->clients[i].operations = worker->operations + (size_t)i * plan->batch;
         push_idle(worker, i);
@@ -136,7 +137,7 @@ void worker_init(struct worker *worker,
     }
     if (plan->mix[OPERATION_CAS] > 0) {
         worker->revisions = calloc(plan->key_count, sizeof *worker->revisions);
-        CHECK(worker->revisions != NULL);
+        CHECK(worker->revisions != nullptr);
     }
     worker_counts_init(&worker->counts, plan);
 }
@@ -313,19 +314,19 @@ static void count_results(struct worker *worker,
     }
     uint64_t interval = (now - worker->measure_ns) / counts->interval_ns;
     struct worker_interval *at =
-        interval < counts->interval_count ? &counts->intervals[interval] : NULL;
+        interval < counts->interval_count ? &counts->intervals[interval] : nullptr;
     add(&counts->results[operation->result], count);
     if (driver_result_is_refusal(operation->result)) {
         histogram_add(counts->refusals, now - client->started_ns, count);
     }
-    if (!is_success && at != NULL) {
+    if (!is_success && at != nullptr) {
         add(&at->failed, count);
     }
     if (!is_success || worker->is_preload) {
         return;
     }
     histogram_add(counts->latency[operation->kind], now - client->due_ns, count);
-    if (at != NULL) {
+    if (at != nullptr) {
         histogram_add(at->latency, now - client->due_ns, count);
     }
 }
@@ -333,7 +334,7 @@ static void count_results(struct worker *worker,
 static void remember_revision(struct worker *worker,
                               const struct driver_operation *operation)
 {
-    if (worker->revisions != NULL && driver_result_is_success(operation->result)) {
+    if (worker->revisions != nullptr && driver_result_is_success(operation->result)) {
         worker->revisions[operation->key] =
             operation->result == CS_DELETED ? 0 : operation->item_revision;
     }
@@ -344,7 +345,7 @@ static void record_history(struct worker *worker,
                            const struct driver_operation *operation,
                            uint64_t now)
 {
-    if (worker->history != NULL) {
+    if (worker->history != nullptr) {
         const struct history_call call = {.client = worker->first_client + index,
                                           .invoked_ns = worker->clients[index].started_ns,
                                           .returned_ns = now};
@@ -452,5 +453,5 @@ void *worker_run(void *argument)
     drain(worker);
     worker->driver->close(worker->state);
     atomic_store(&worker->is_done, 1);
-    return NULL;
+    return nullptr;
 }

@@ -49,7 +49,7 @@ void alloc_fail(void)
 {
     static atomic_flag has_failed = ATOMIC_FLAG_INIT;
     if (atomic_flag_test_and_set(&has_failed)) { // another thread is printing the message
-        (void)nanosleep(&(struct timespec){.tv_sec = LAST_WORDS_S}, NULL);
+        (void)nanosleep(&(struct timespec){.tv_sec = LAST_WORDS_S}, nullptr);
     } else {
         print_failure();
     }
@@ -61,7 +61,7 @@ void alloc_fail(void)
 
 static void *require(void *memory)
 {
-    if (memory == NULL) {
+    if (memory == nullptr) {
         alloc_fail();
     }
     return memory;
@@ -90,9 +90,9 @@ void *alloc_resize(void *memory, size_t bytes)
 
 void *alloc_aligned(size_t alignment, size_t bytes)
 {
-    void *memory = NULL;
+    void *memory = nullptr;
     bool is_done = posix_memalign(&memory, alignment, at_least_one(bytes)) == 0;
-    return require(is_done ? memory : NULL);
+    return require(is_done ? memory : nullptr);
 }
 
 char *alloc_text(const char *text)

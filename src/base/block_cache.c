@@ -29,7 +29,7 @@ static void *take(struct block_cache *cache, size_t size)
 void block_cache_empty(struct block_cache *cache)
 {
     for (size_t size = 0; size < BLOCK_CACHE_SIZES; size++) {
-        while (cache->blocks[size] != NULL) {
+        while (cache->blocks[size] != nullptr) {
             free(take(cache, size));
         }
     }
@@ -37,16 +37,16 @@ void block_cache_empty(struct block_cache *cache)
 
 void *block_cache_alloc(size_t bytes)
 {
-    if (own == NULL || bytes > bytes_of(BLOCK_CACHE_SIZES - 1)) {
+    if (own == nullptr || bytes > bytes_of(BLOCK_CACHE_SIZES - 1)) {
         return alloc_bytes(bytes);
     }
     size_t size = bytes <= bytes_of(1) ? 1 : (bytes + EXTRA_BYTES - 1) / STEP_BYTES;
-    return own->blocks[size] != NULL ? take(own, size) : alloc_bytes(bytes_of(size));
+    return own->blocks[size] != nullptr ? take(own, size) : alloc_bytes(bytes_of(size));
 }
 
 void block_cache_free(void *memory)
 {
-    size_t bytes = own != NULL && memory != NULL ? malloc_usable_size(memory) : 0;
+    size_t bytes = own != nullptr && memory != nullptr ? malloc_usable_size(memory) : 0;
     size_t size = bytes >= bytes_of(1) ? (bytes - EXTRA_BYTES) / STEP_BYTES : 0;
     if (size == 0 || size >= BLOCK_CACHE_SIZES ||
         own->bytes + bytes > BLOCK_CACHE_BYTES_MAX) {

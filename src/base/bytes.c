@@ -15,8 +15,8 @@ void buffer_grow(struct cs_buffer *buffer, size_t bytes)
     while (capacity < wanted) {
         capacity *= 2;
     }
-    buffer->data = buffer->data == NULL ? block_cache_alloc(capacity)
-                                        : alloc_resize(buffer->data, capacity);
+    buffer->data = buffer->data == nullptr ? block_cache_alloc(capacity)
+                                           : alloc_resize(buffer->data, capacity);
     buffer->capacity_bytes = capacity;
 }
 
@@ -30,7 +30,7 @@ void buffer_append(struct cs_buffer *buffer, const void *data, size_t bytes)
 void buffer_fini(struct cs_buffer *buffer)
 {
     block_cache_free(buffer->data);
-    buffer->data = NULL;
+    buffer->data = nullptr;
     buffer->bytes = 0;
     buffer->capacity_bytes = 0;
 }

@@ -53,7 +53,7 @@ static inline struct cs_view view_of(const void *data, size_t bytes)
 /* Excludes the terminating NUL. NULL yields the empty view. */
 static inline struct cs_view view_of_text(const char *text)
 {
-    return view_of(text, text == NULL ? 0 : strlen(text));
+    return view_of(text, text == nullptr ? 0 : strlen(text));
 }
 
 static inline bool view_is_text(struct cs_view view, const char *text)

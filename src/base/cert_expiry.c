@@ -50,7 +50,7 @@ bool cert_expiry_warn_of_time(const struct cert_expiry_report *report,
         return true;
     }
     const time_t until_s = (time_t)atomic_load(&report->until_s);
-    struct tm parts = {0};
+    struct tm parts = {};
     char date[DATE_BYTES] = "";
     (void)gmtime_r(&until_s, &parts);
     (void)strftime(date, sizeof date, "%Y-%m-%d %H:%M UTC", &parts);
@@ -66,7 +66,7 @@ void cert_expiry_add_warnings(const struct cert_expiry_report *report,
                               enum cert_expiry_subject subject,
                               struct error *out)
 {
-    struct error warning = {0};
+    struct error warning = {};
     if (cert_expiry_warn_of_time(report, subject, &warning)) {
         error_add(out, "%s%s", out->text[0] != '\0' ? "; " : "", warning.text);
     }

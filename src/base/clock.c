@@ -6,7 +6,7 @@
 
 static uint64_t read_us(clockid_t clock)
 {
-    struct timespec now = {0};
+    struct timespec now = {};
     CHECK(clock_gettime(clock, &now) == 0);
     return (uint64_t)now.tv_sec * 1000000u + (uint64_t)now.tv_nsec / 1000u;
 }
@@ -28,7 +28,7 @@ uint64_t clock_boot_ms(void)
 
 int64_t clock_wall_s(void)
 {
-    struct timespec now = {0};
+    struct timespec now = {};
     CHECK(clock_gettime(CLOCK_REALTIME_COARSE, &now) == 0);
     return now.tv_sec;
 }

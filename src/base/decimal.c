@@ -17,7 +17,7 @@ struct cs_view decimal_take_digits(struct cs_view *text)
 
 bool decimal_take(struct cs_view *text, struct decimal *out)
 {
-    *out = (struct decimal){0};
+    *out = (struct decimal){};
     if (text->bytes == 0) { // its data may be NULL
         return false;
     }

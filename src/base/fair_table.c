@@ -26,7 +26,7 @@ TREE_DEFINE(fair_rows, fair_row, links, compare);
 static struct fair_row *find(const struct fair_table *table, uint64_t team)
 {
     struct fair_row *row = RB_ROOT(&table->rows);
-    while (row != NULL && row->team != team) {
+    while (row != nullptr && row->team != team) {
         row = team < row->team ? RB_LEFT(row, links) : RB_RIGHT(row, links);
     }
     return row;
@@ -36,7 +36,7 @@ void fair_table_add(struct fair_table *table, uint64_t team, uint64_t amount)
 {
     struct fair_row *row = find(table, team);
     CHECK(amount > 0);
-    if (row == NULL) {
+    if (row == nullptr) {
         row = alloc_zeroed(1, sizeof *row);
         row->team = team;
         (void)RB_INSERT(fair_rows, &table->rows, row);
@@ -48,7 +48,7 @@ void fair_table_add(struct fair_table *table, uint64_t team, uint64_t amount)
 void fair_table_remove(struct fair_table *table, uint64_t team, uint64_t amount)
 {
     struct fair_row *row = find(table, team);
-    CHECK(row != NULL && row->held >= amount);
+    CHECK(row != nullptr && row->held >= amount);
     row->held -= amount;
     table->total -= amount;
     if (row->held == 0) {
@@ -60,20 +60,20 @@ void fair_table_remove(struct fair_table *table, uint64_t team, uint64_t amount)
 uint64_t fair_table_held_by(const struct fair_table *table, uint64_t team)
 {
     const struct fair_row *row = find(table, team);
-    return row != NULL ? row->held : 0;
+    return row != nullptr ? row->held : 0;
 }
 
 uint64_t fair_table_find_largest(const struct fair_table *table)
 {
-    const struct fair_row *most = NULL;
+    const struct fair_row *most = nullptr;
     struct fair_rows rows = table->rows; // RB_FOREACH takes no const head
-    struct fair_row *row = NULL;
+    struct fair_row *row = nullptr;
     RB_FOREACH(row, fair_rows, &rows)
     {
         // cppcheck-suppress knownConditionTrueFalse ; RB_FOREACH is a loop
-        most = most == NULL || row->held > most->held ? row : most;
+        most = most == nullptr || row->held > most->held ? row : most;
     }
-    return most != NULL ? most->team : 0;
+    return most != nullptr ? most->team : 0;
 }
 
 bool fair_table_admits(const struct fair_table *table, uint64_t team, uint64_t capacity)

@@ -18,14 +18,14 @@ enum {
 
 const struct fatal_signal FATAL_SIGNALS[] = {
     {SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"},   {SIGFPE, "SIGFPE"}, {SIGILL, "SIGILL"},
-    {SIGABRT, "SIGABRT"}, {SIGTRAP, "SIGTRAP"}, {SIGSYS, "SIGSYS"}, {0, NULL}};
+    {SIGABRT, "SIGABRT"}, {SIGTRAP, "SIGTRAP"}, {SIGSYS, "SIGSYS"}, {0, nullptr}};
 
 static size_t stack_bytes; // 0: not enabled
 static pthread_key_t stack_key;
 
 static void free_stack(void *stack)
 {
-    (void)sigaltstack(&(stack_t){.ss_flags = SS_DISABLE}, NULL);
+    (void)sigaltstack(&(stack_t){.ss_flags = SS_DISABLE}, nullptr);
     (void)munmap(stack, stack_bytes);
 }
 
@@ -48,10 +48,10 @@ void fatal_signals_prepare_thread(void)
     // The pages take no memory until a crash touches them.
     const int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
     // cppcheck-suppress invalidFunctionArg
-    void *stack = mmap(NULL, stack_bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
+    void *stack = mmap(nullptr, stack_bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
     if (stack != MAP_FAILED) {
         (void)pthread_setspecific(stack_key, stack);
-        (void)sigaltstack(&(stack_t){.ss_sp = stack, .ss_size = stack_bytes}, NULL);
+        (void)sigaltstack(&(stack_t){.ss_sp = stack, .ss_size = stack_bytes}, nullptr);
     }
     fatal_signals_unblock();
     errno = error;
@@ -64,5 +64,5 @@ void fatal_signals_unblock(void)
     for (const struct fatal_signal *at = FATAL_SIGNALS; at->number != 0; at++) {
         (void)sigaddset(&signals, at->number);
     }
-    (void)pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
+    (void)pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
 }

@@ -26,7 +26,7 @@ static void begin_member(struct json *json, const char *name, const char *name_e
     if (json->needs_comma) {
         append(json, ",");
     }
-    if (name != NULL) {
+    if (name != nullptr) {
         append(json, "\"");
         append(json, name);
         append(json, name_end);
@@ -70,7 +70,7 @@ void json_close_array(struct json *json)
 struct json json_open_line(struct cs_buffer *out)
 {
     struct json json = json_over(out);
-    json_open_object(&json, NULL);
+    json_open_object(&json, nullptr);
     return json;
 }
 
@@ -194,7 +194,7 @@ void json_put_string(struct json *json, const char *name, struct cs_view text)
 
 void json_put_text(struct json *json, const char *name, const char *text)
 {
-    if (text != NULL) {
+    if (text != nullptr) {
         json_put_string(json, name, view_of_text(text));
     } else {
         json_put_null(json, name);
@@ -238,7 +238,7 @@ static void append_base64(struct json *json, struct cs_view bytes)
         encode_group(bytes.data + at, to);
     }
     if (left > 0) {
-        uint8_t last[3] = {0};
+        uint8_t last[3] = {};
         encode_group(memcpy(last, bytes.data + bytes.bytes - left, left), to);
         memset(to + 1 + left, '=', 3 - left);
     }
@@ -280,7 +280,7 @@ bool json_decode_base64(struct cs_view digits, struct cs_buffer *out)
         count--;
     }
     bool is_padded = count == digits.bytes || digits.bytes % 4 == 0;
-    uint8_t values[UINT8_MAX + 1] = {0}; // each plus 1; 0: not a digit
+    uint8_t values[UINT8_MAX + 1] = {}; // each plus 1; 0: not a digit
     for (uint8_t i = 0; i < 64; i++) {
         values[(uint8_t)BASE64[i]] = i + 1;
     }
@@ -324,7 +324,7 @@ static size_t measure_first(struct cs_view text, struct json_shape *shape)
 
 struct json_shape json_measure(struct cs_view text)
 {
-    struct json_shape shape = {0};
+    struct json_shape shape = {};
     for (size_t at = 0; at < text.bytes;) {
         at += measure_first(view_of(text.data + at, text.bytes - at), &shape);
     }
@@ -333,6 +333,6 @@ struct json_shape json_measure(struct cs_view text)
 
 size_t json_first_bytes(struct cs_view text)
 {
-    struct json_shape ignored = {0};
+    struct json_shape ignored = {};
     return measure_first(text, &ignored);
 }

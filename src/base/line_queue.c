@@ -9,7 +9,7 @@
 /* Slots fall only if the node has restarted in place, while lines of its earlier run still wait. */
 static void lower_slots(struct line_queue *queue, uint64_t slot)
 {
-    for (struct line_chunk *chunk = queue->first; chunk != NULL; chunk = chunk->next) {
+    for (struct line_chunk *chunk = queue->first; chunk != nullptr; chunk = chunk->next) {
         chunk->slot = smaller(chunk->slot, slot);
     }
 }
@@ -21,16 +21,16 @@ bool line_queue_push(struct line_queue *queue,
 {
     struct line_chunk *chunk = queue->last;
     CHECK(bytes <= LOG_LINE_BYTES);
-    if (chunk != NULL && slot < chunk->slot) {
+    if (chunk != nullptr && slot < chunk->slot) {
         lower_slots(queue, slot);
     }
-    if (chunk == NULL || chunk->is_sealed || chunk->bytes + bytes > LOG_LINE_BYTES) {
+    if (chunk == nullptr || chunk->is_sealed || chunk->bytes + bytes > LOG_LINE_BYTES) {
         chunk = calloc(1, sizeof *chunk);
-        if (chunk == NULL) {
+        if (chunk == nullptr) {
             return false;
         }
         chunk->slot = slot;
-        *(queue->last != NULL ? &queue->last->next : &queue->first) = chunk;
+        *(queue->last != nullptr ? &queue->last->next : &queue->first) = chunk;
         queue->last = chunk;
         queue->bytes += sizeof *chunk;
     }
@@ -43,7 +43,7 @@ bool line_queue_push(struct line_queue *queue,
 
 const struct line_chunk *line_queue_seal(struct line_queue *queue)
 {
-    if (queue->first != NULL) {
+    if (queue->first != nullptr) {
         queue->first->is_sealed = true;
     }
     return queue->first;
@@ -53,7 +53,7 @@ void line_queue_pop(struct line_queue *queue)
 {
     struct line_chunk *chunk = queue->first;
     queue->first = chunk->next;
-    queue->last = chunk->next != NULL ? queue->last : NULL;
+    queue->last = chunk->next != nullptr ? queue->last : nullptr;
     queue->bytes -= sizeof *chunk;
     queue->popped_count += chunk->line_count;
     free(chunk);
@@ -63,7 +63,7 @@ uint64_t line_queue_count_until(const struct line_queue *queue, uint64_t slot)
 {
     uint64_t count = 0;
     for (const struct line_chunk *chunk = queue->first;
-         chunk != NULL && chunk->slot <= slot; chunk = chunk->next) {
+         chunk != nullptr && chunk->slot <= slot; chunk = chunk->next) {
         count += chunk->line_count;
     }
     return count;

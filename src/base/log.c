@@ -99,12 +99,12 @@ void log_set_name(const char *name)
 void log_detect_journal(void)
 {
     const char *stream = getenv("JOURNAL_STREAM"); // NOLINT(concurrency-mt-unsafe)
-    struct stat status = {0};
+    struct stat status = {};
     char own[48];
     (void)fstat(STDERR_FILENO, &status);
     (void)snprintf(own, sizeof own, "%ju:%ju", (uintmax_t)status.st_dev,
                    (uintmax_t)status.st_ino);
-    is_journal = stream != NULL && strcmp(stream, own) == 0;
+    is_journal = stream != nullptr && strcmp(stream, own) == 0;
 }
 
 /* Returns the number of bytes at the end that stderr has refused, because it is closed or full. */
@@ -146,7 +146,7 @@ static void write_chunk(const struct line_chunk *chunk)
     atomic_store(&write_began_ms, clock_now_ms());
     while ((left_bytes = write_all(chunk->text + chunk->bytes - left_bytes, left_bytes)) >
            0) {
-        (void)poll(NULL, 0, RETRY_MS);
+        (void)poll(nullptr, 0, RETRY_MS);
     }
     atomic_store(&write_began_ms, 0);
 }
@@ -171,7 +171,7 @@ static char *put_digits(char *out, long number, int count, char separator)
 /* Writes the time, the level and the node's name, and returns their end. */
 static char *put_head(char *out, enum log_level level)
 {
-    struct timespec now = {0};
+    struct timespec now = {};
     (void)clock_gettime(CLOCK_REALTIME, &now);
     struct tm time = {.tm_year = 70, .tm_mday = 1};
     (void)OPENSSL_gmtime_adj(&time, 0,
@@ -209,7 +209,7 @@ __attribute__((format(printf, 1, 2))) static void append(const char *format, ...
 
 bool log_has_term(const char *text, size_t bytes, const char *term)
 {
-    for (const char *at = strstr(text, term); at != NULL && at < text + bytes;
+    for (const char *at = strstr(text, term); at != nullptr && at < text + bytes;
          at = strstr(at + 1, term)) {
         char next = at[strlen(term)];
         if (next != '-' && !isalnum((unsigned char)next)) {
@@ -222,7 +222,8 @@ bool log_has_term(const char *text, size_t bytes, const char *term)
 static void append_glossary(const char *separator)
 {
     size_t bytes = line_bytes;
-    for (const struct log_term *at = glossary; at != NULL && at->term != NULL; at++) {
+    for (const struct log_term *at = glossary; at != nullptr && at->term != nullptr;
+         at++) {
         if (!log_has_term(line, bytes, at->term)) {
             continue;
         }
@@ -309,8 +310,8 @@ static void queue_audit_line(const struct audit_line *audited)
 static bool has_unwritten(void)
 {
     return filled->bytes > 0 || dropped_count > 0 ||
-           audit_queues[LOG_SHARE_ADMINISTRATION].first != NULL ||
-           audit_queues[LOG_SHARE_WRITES].first != NULL;
+           audit_queues[LOG_SHARE_ADMINISTRATION].first != nullptr ||
+           audit_queues[LOG_SHARE_WRITES].first != nullptr;
 }
 
 /* ---- the writer -------------------------------------------------------------------- */
@@ -333,7 +334,7 @@ static struct lines *take_lines(void)
 static void write_next_chunk(struct line_queue *queue)
 {
     const struct line_chunk *chunk = line_queue_seal(queue);
-    if (chunk != NULL) {
+    if (chunk != nullptr) {
         (void)pthread_mutex_unlock(&lock);
         write_chunk(chunk);
         (void)pthread_mutex_lock(&lock);
@@ -361,7 +362,7 @@ static void *run_writer(void *context)
         is_writing = false;
         (void)pthread_cond_broadcast(&is_written);
     }
-    return NULL;
+    return nullptr;
 }
 
 /* The thread starts with all signals blocked: the server waits for them elsewhere. */
@@ -377,8 +378,8 @@ static int start_thread(void)
     CHECK(pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED) == 0);
     (void)sigfillset(&all);
     CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    int error = pthread_create(&thread, &attributes, run_writer, NULL);
-    CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
+    int error = pthread_create(&thread, &attributes, run_writer, nullptr);
+    CHECK(pthread_sigmask(SIG_SETMASK, &before, nullptr) == 0);
     (void)pthread_attr_destroy(&attributes);
     return error;
 }
@@ -475,7 +476,7 @@ struct audit_backlog log_audit_backlog(void)
         backlog.shares[share].bytes = queue->bytes;
         backlog.shares[share].queued_count = queue->pushed_count;
         backlog.shares[share].written_count = queue->popped_count;
-        if (queue->first != NULL &&
+        if (queue->first != nullptr &&
             (backlog.first_slot == 0 || queue->first->slot < backlog.first_slot)) {
             backlog.first_slot = queue->first->slot;
         }
@@ -511,7 +512,7 @@ void log_text(enum log_level level, const char *format, ...)
     (void)pthread_mutex_lock(&lock);
     line_level = level;
     append_list(format, arguments);
-    line_bytes = rewriter != NULL ? rewriter(line) : line_bytes;
+    line_bytes = rewriter != nullptr ? rewriter(line) : line_bytes;
     append_glossary("\n");
     for (size_t at = 0, bytes = 0; at < line_bytes; at += bytes + 1) {
         bytes = strcspn(line + at, "\n\t");

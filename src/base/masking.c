@@ -61,7 +61,7 @@ static bool is_scheme_or_port(const char *colon)
  */
 static void note(const char *start, const char *mark, const char *end)
 {
-    if (mark != NULL && mark < end && argument_count < ARGUMENTS_MAX) {
+    if (mark != nullptr && mark < end && argument_count < ARGUMENTS_MAX) {
         struct argument *argument = &arguments[argument_count++];
         (void)snprintf(argument->text, sizeof argument->text, "%.*s", (int)(end - start),
                        start);
@@ -76,10 +76,10 @@ static void note(const char *start, const char *mark, const char *end)
 static void note_urls(const char *word)
 {
     const char *end = strrchr(word, '@');
-    for (const char *at = strstr(word, "://"); end != NULL && at != NULL;
+    for (const char *at = strstr(word, "://"); end != nullptr && at != nullptr;
          at = strstr(at + 1, "://")) {
         const char *colon = strchr(at + 1, ':');
-        note(at, colon != NULL && !is_scheme_or_port(colon) ? colon : NULL, end);
+        note(at, colon != nullptr && !is_scheme_or_port(colon) ? colon : nullptr, end);
     }
 }
 
@@ -90,11 +90,11 @@ static void note_urls(const char *word)
 static const char *find_password(const char *before, const char *word)
 {
     const char *name = strstr(word, word[0] == '-' ? "-pas" : "_PASSWORD");
-    if (name != NULL && name < word + strcspn(word, "= ")) {
+    if (name != nullptr && name < word + strcspn(word, "= ")) {
         return strpbrk(word, "= ");
     }
-    bool is_value = is_user_option(before) && strpbrk(before, "=:") == NULL;
-    return is_value || is_user_option(word) ? strchr(word, ':') : NULL;
+    bool is_value = is_user_option(before) && strpbrk(before, "=:") == nullptr;
+    return is_value || is_user_option(word) ? strchr(word, ':') : nullptr;
 }
 
 void masking_note_arguments(int argc, char *const *argv)
@@ -104,7 +104,7 @@ void masking_note_arguments(int argc, char *const *argv)
         note(argv[i], find_password(argv[i - 1], argv[i]), strchr(argv[i], '\0'));
         note_urls(argv[i]);
     }
-    for (char *const *variable = environ; variable != NULL && *variable != NULL;
+    for (char *const *variable = environ; variable != nullptr && *variable != nullptr;
          variable++) {
         note_urls(*variable);
     }
@@ -135,13 +135,13 @@ static void hide_in_address(char *word, size_t bytes)
         host--;
     }
     char *colon = memchr(word, ':', (size_t)(host - word));
-    bool has_scheme = colon != NULL && strncmp(colon, "://", strlen("://")) == 0;
-    while (colon != NULL && is_scheme_or_port(colon)) {
+    bool has_scheme = colon != nullptr && strncmp(colon, "://", strlen("://")) == 0;
+    while (colon != nullptr && is_scheme_or_port(colon)) {
         colon = memchr(colon + 1, ':', (size_t)(host - colon - 1));
     }
     const char *port = memchr(host, ':', bytes - (size_t)(host - word));
-    if (colon != NULL &&
-        (has_scheme || (port != NULL && isdigit((unsigned char)port[1])))) {
+    if (colon != nullptr &&
+        (has_scheme || (port != nullptr && isdigit((unsigned char)port[1])))) {
         memset(colon + 1, '*', (size_t)(host - colon - 2));
     }
 }

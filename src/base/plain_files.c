@@ -24,7 +24,7 @@ int files_load(const char *path, int flags, size_t enough_bytes, struct cs_buffe
 
 struct files_message files_strerror(int error)
 {
-    struct files_message message = {0};
+    struct files_message message = {};
     (void)strerror_r(error, message.text, sizeof message.text);
     return message;
 }

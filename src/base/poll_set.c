@@ -61,7 +61,7 @@ void poll_set_close(struct poll_set *set)
         (void)close(set->epoll);
         TSAN_HAND_OVER(TSAN_DESCRIPTORS);
     }
-    *set = (struct poll_set){0};
+    *set = (struct poll_set){};
 }
 
 void poll_set_ask(struct poll_set *set, uint32_t member)
@@ -75,7 +75,7 @@ static void follow_replacement(struct poll_set *set, uint32_t member)
     struct polled_socket *socket = set->sockets[member];
     if (socket->handle != set->watched[member]) {
         int old = descriptor_of(set->watched[member]);
-        CHECK(epoll_ctl(set->epoll, EPOLL_CTL_DEL, old, NULL) == 0);
+        CHECK(epoll_ctl(set->epoll, EPOLL_CTL_DEL, old, nullptr) == 0);
         set->watched[member] = socket->handle;
         watch(set, member, descriptor_of(polled_use(socket)), EPOLLIN);
     }
@@ -105,7 +105,7 @@ static void ask(struct poll_set *set)
     set->asked = 0;
     for (uint32_t i = 0; i < set->count; i++) {
         struct polled_socket *socket = set->sockets[i];
-        if (socket != NULL) {
+        if (socket != nullptr) {
             follow_replacement(set, i);
             socket->may_hide_input = socket->may_hide_input && has_input(socket->handle);
             set->ready |= (uint32_t)socket->may_hide_input << i;

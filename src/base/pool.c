@@ -37,12 +37,12 @@ struct pool {
 static void run_or_wait(struct pool *pool)
 {
     struct pool_job *job = TAILQ_FIRST(&pool->given);
-    if (job == NULL) {
+    if (job == nullptr) {
         CHECK(pthread_cond_wait(&pool->has_given, &pool->lock) == 0);
         return;
     }
     TAILQ_REMOVE(&pool->given, job, links);
-    job->queue = NULL;
+    job->queue = nullptr;
     CHECK(pthread_mutex_unlock(&pool->lock) == 0);
     pool->run(job->data);
     CHECK(pthread_mutex_lock(&pool->lock) == 0);
@@ -61,7 +61,7 @@ static void *work(void *context)
         run_or_wait(pool);
     }
     CHECK(pthread_mutex_unlock(&pool->lock) == 0);
-    return NULL;
+    return nullptr;
 }
 
 struct pool *pool_new(const char *name, uint32_t threads_max, void (*run)(void *data))
@@ -69,7 +69,7 @@ struct pool *pool_new(const char *name, uint32_t threads_max, void (*run)(void *
     CHECK(threads_max <= LIMIT_THREADS);
     int descriptor = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (descriptor < 0) {
-        return NULL;
+        return nullptr;
     }
     struct pool *pool = alloc_bytes(sizeof *pool);
     *pool = (struct pool){.name = name,
@@ -87,8 +87,8 @@ struct pool *pool_new(const char *name, uint32_t threads_max, void (*run)(void *
 void pool_destroy(struct pool **pool)
 {
     struct pool *ending = *pool;
-    *pool = NULL;
-    if (ending == NULL) {
+    *pool = nullptr;
+    if (ending == nullptr) {
         return;
     }
     CHECK(pthread_mutex_lock(&ending->lock) == 0);
@@ -96,7 +96,7 @@ void pool_destroy(struct pool **pool)
     CHECK(pthread_mutex_unlock(&ending->lock) == 0);
     CHECK(pthread_cond_broadcast(&ending->has_given) == 0);
     for (uint32_t i = 0; i < ending->thread_count; i++) {
-        CHECK(pthread_join(ending->threads[i], NULL) == 0);
+        CHECK(pthread_join(ending->threads[i], nullptr) == 0);
     }
     (void)close(ending->descriptor);
     free(ending);
@@ -111,7 +111,7 @@ int pool_descriptor(const struct pool *pool)
 bool pool_give(struct pool *pool, struct pool_job *job)
 {
     if (pool->thread_count <= pool->job_count && pool->thread_count < pool->threads_max &&
-        pthread_create(&pool->threads[pool->thread_count], NULL, work, pool) == 0) {
+        pthread_create(&pool->threads[pool->thread_count], nullptr, work, pool) == 0) {
         pool->thread_count++;
     }
     if (pool->thread_count == 0) {
@@ -132,8 +132,8 @@ void *pool_take(struct pool *pool)
     CHECK(pthread_mutex_lock(&pool->lock) == 0);
     struct pool_job *job = TAILQ_FIRST(&pool->done);
     CHECK(pthread_mutex_unlock(&pool->lock) == 0);
-    if (job == NULL) {
-        return NULL;
+    if (job == nullptr) {
+        return nullptr;
     }
     pool_recall(pool, job);
     return job->data;
@@ -145,7 +145,7 @@ void pool_recall(struct pool *pool, struct pool_job *job)
     eventfd_t ignored = 0;
     pool->job_count--;
     CHECK(pthread_mutex_lock(&pool->lock) == 0);
-    while (job->queue == NULL) {
+    while (job->queue == nullptr) {
         CHECK(pthread_cond_wait(&pool->has_done, &pool->lock) == 0);
     }
     TAILQ_REMOVE(job->queue, job, links);

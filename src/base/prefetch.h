@@ -17,7 +17,7 @@ enum { CACHE_LINE_BYTES = 64 };
 static inline __attribute__((always_inline)) void prefetch(const void *memory,
                                                            size_t bytes)
 {
-    for (size_t at = 0; memory != NULL && at < bytes; at += CACHE_LINE_BYTES) {
+    for (size_t at = 0; memory != nullptr && at < bytes; at += CACHE_LINE_BYTES) {
         __builtin_prefetch((const char *)memory + at);
     }
 }

@@ -18,7 +18,7 @@ void progress_bar_show(struct progress_bar *bar,
                        uint64_t done,
                        uint64_t total)
 {
-    if (bar == NULL || !bar->is_on ||
+    if (bar == nullptr || !bar->is_on ||
         (step == bar->step && clock_now_ms() < bar->next_ms)) {
         return;
     }
@@ -43,5 +43,5 @@ void progress_bar_clear(struct progress_bar *bar)
         (void)fprintf(stderr, "\r%*s\r", LINE_COLUMNS, "");
     }
     bar->has_line = false;
-    bar->step = NULL;
+    bar->step = nullptr;
 }

@@ -23,8 +23,8 @@ static struct shared *allocate(size_t copy_bytes)
     atomic_init(&shared->reference_count, 1);
     atomic_init(&shared->is_charged, false);
     shared->view = view_of(shared->copy, copy_bytes);
-    shared->free_owner = NULL;
-    shared->owner = NULL;
+    shared->free_owner = nullptr;
+    shared->owner = nullptr;
     return shared;
 }
 
@@ -50,7 +50,7 @@ struct shared *shared_take_buffer(struct cs_buffer *buffer)
     size_t bytes = buffer->bytes;
     CHECK(bytes > 0);
     uint8_t *data = alloc_resize(buffer->data, bytes); // frees the unused capacity
-    *buffer = (struct cs_buffer){0};
+    *buffer = (struct cs_buffer){};
     return shared_adopt(view_of(data, bytes), free, data);
 }
 
@@ -75,14 +75,14 @@ struct shared *shared_retain(struct shared *shared)
 void shared_release(struct shared **shared)
 {
     struct shared *self = *shared;
-    *shared = NULL;
-    if (self == NULL || atomic_fetch_sub(&self->reference_count, 1) > 1) {
+    *shared = nullptr;
+    if (self == nullptr || atomic_fetch_sub(&self->reference_count, 1) > 1) {
         return;
     }
     if (atomic_load(&self->is_charged)) {
         atomic_fetch_sub(&charged_bytes, self->view.bytes);
     }
-    if (self->free_owner != NULL) {
+    if (self->free_owner != nullptr) {
         self->free_owner(self->owner);
     }
     free(self);

@@ -14,7 +14,7 @@
 static void *open_socket(void *zmq_context, int type)
 {
     void *socket = zmq_socket(zmq_context, type);
-    if (socket != NULL) {
+    if (socket != nullptr) {
         socket_set(socket, ZMQ_SNDHWM, 0);
         socket_set(socket, ZMQ_RCVHWM, 0);
         socket_set(socket, ZMQ_LINGER, 0); // inproc still delivers what was sent
@@ -35,10 +35,10 @@ void *
 socket_dealer_open(void *zmq_context, const char *endpoint, int poll, void *event_data)
 {
     void *socket = open_socket(zmq_context, ZMQ_DEALER);
-    if (socket != NULL && (zmq_connect(socket, endpoint) != 0 ||
-                           !change_poll(socket, poll, EPOLL_CTL_ADD, event_data))) {
+    if (socket != nullptr && (zmq_connect(socket, endpoint) != 0 ||
+                              !change_poll(socket, poll, EPOLL_CTL_ADD, event_data))) {
         socket_dealer_close(socket, poll);
-        return NULL;
+        return nullptr;
     }
     return socket;
 }
@@ -46,8 +46,8 @@ socket_dealer_open(void *zmq_context, const char *endpoint, int poll, void *even
 // libzmq closes the descriptor later, on its own thread.
 void socket_dealer_close(void *socket, int poll)
 {
-    if (socket != NULL) {
-        (void)change_poll(socket, poll, EPOLL_CTL_DEL, NULL);
+    if (socket != nullptr) {
+        (void)change_poll(socket, poll, EPOLL_CTL_DEL, nullptr);
         TSAN_HAND_OVER(TSAN_DESCRIPTORS);
         (void)zmq_close(socket);
     }
@@ -79,9 +79,10 @@ static void free_sent(void *data, void *hint)
 bool socket_send_buffer(void *socket, struct cs_buffer *buffer)
 {
     zmq_msg_t message;
-    CHECK(zmq_msg_init_data(&message, buffer->data, buffer->bytes, free_sent, NULL) == 0);
+    CHECK(zmq_msg_init_data(&message, buffer->data, buffer->bytes, free_sent, nullptr) ==
+          0);
     TSAN_HAND_OVER(buffer->data);
-    *buffer = (struct cs_buffer){0};
+    *buffer = (struct cs_buffer){};
     return socket_send_message(socket, &message);
 }
 

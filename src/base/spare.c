@@ -46,7 +46,7 @@ static void *pass(void *context)
     trial->id = gettid();
     CHECK(pthread_mutex_lock(trial->gate) == 0);
     CHECK(pthread_mutex_unlock(trial->gate) == 0);
-    return NULL;
+    return nullptr;
 }
 
 /* The kernel still counts a thread briefly after pthread_join() returns. */
@@ -54,7 +54,7 @@ static void wait_for_exit(pid_t id)
 {
     const struct timespec interval = {.tv_nsec = EXIT_POLL_US * 1000L};
     for (int i = 0; i < EXIT_POLLS_MAX && tgkill(getpid(), id, 0) == 0; i++) {
-        (void)nanosleep(&interval, NULL);
+        (void)nanosleep(&interval, nullptr);
     }
 }
 
@@ -79,7 +79,7 @@ int spare_threads(uint32_t count, size_t stack_bytes, uint32_t *out_count)
     }
     CHECK(pthread_mutex_unlock(&gate) == 0);
     for (uint32_t i = 0; i < started; i++) {
-        CHECK(pthread_join(trials[i].thread, NULL) == 0);
+        CHECK(pthread_join(trials[i].thread, nullptr) == 0);
     }
     for (uint32_t i = 0; i < started; i++) {
         wait_for_exit(trials[i].id);

@@ -53,7 +53,7 @@ void mux_socket_fini(struct mux_socket *mux)
  */
 static void end_event(struct mux_stream_event *event)
 {
-    if (event->bytes != NULL) {
+    if (event->bytes != nullptr) {
         shared_release(&event->bytes);
         event->on_read(event->account, event->weight);
     }
@@ -82,7 +82,7 @@ void stream_mux_send_events(void *socket,
     TSAN_HAND_OVER(events->data);
     CHECK(zmq_msg_init_data(&message, events->data, events->bytes, free_events,
                             events->data + events->bytes) == 0);
-    *events = (struct cs_buffer){0};
+    *events = (struct cs_buffer){};
     if (zmq_send(socket, routing_id.data, routing_id.bytes, ZMQ_SNDMORE | ZMQ_DONTWAIT) <
             0 ||
         zmq_msg_send(&message, socket, ZMQ_DONTWAIT) < 0) {
@@ -109,7 +109,8 @@ static struct mux_stream *find_stream(const struct mux_socket *mux, struct cs_vi
     uint32_t index = load_u32(tag.data + INDEX_AT);
     CHECK(index < mux->slot_count);
     const struct mux_slot *slot = &mux->slots[index];
-    return slot->generation == load_u32(tag.data + GENERATION_AT) ? slot->stream : NULL;
+    return slot->generation == load_u32(tag.data + GENERATION_AT) ? slot->stream
+                                                                  : nullptr;
 }
 
 static void deliver(struct mux_stream *stream, struct mux_message *message)
@@ -130,11 +131,11 @@ static size_t deliver_events(const struct mux_socket *mux, zmq_msg_t *frame)
     for (size_t i = 0; i < count; i++) {
         struct mux_stream *stream =
             find_stream(mux, view_of(events[i].tag, MUX_STREAM_TAG_BYTES));
-        if (stream != NULL) {
+        if (stream != nullptr) {
             struct mux_message *message = block_cache_alloc(sizeof *message);
             message->is_event = true;
             message->event = events[i];
-            events[i].bytes = NULL;
+            events[i].bytes = nullptr;
             deliver(stream, message);
         }
     }
@@ -155,7 +156,7 @@ static size_t receive_message(const struct mux_socket *mux, zmq_msg_t *frame)
     if (!receive_frame(mux, frame)) {
         return 0;
     }
-    if (stream != NULL) {
+    if (stream != nullptr) {
         struct mux_message *message = block_cache_alloc(sizeof *message);
         message->is_event = false;
         (void)zmq_msg_init(&message->content);
@@ -167,8 +168,8 @@ static size_t receive_message(const struct mux_socket *mux, zmq_msg_t *frame)
 
 static void receive_signals(const struct mux_socket *mux)
 {
-    struct mux_stream *stream = NULL;
-    struct mux_stream *next = NULL;
+    struct mux_stream *stream = nullptr;
+    struct mux_stream *next = nullptr;
     LIST_FOREACH_SAFE(stream, &mux->signaled, signaled_links, next)
     {
         eventfd_t ignored = 0;
@@ -218,11 +219,11 @@ bool mux_stream_send(struct mux_stream *stream,
                      const char *endpoint,
                      struct cs_view bytes)
 {
-    if (stream->mux != NULL && stream->mux->socket == NULL) {
+    if (stream->mux != nullptr && stream->mux->socket == nullptr) {
         stream->mux->socket = socket_dealer_open(zmq_context, endpoint, stream->mux->poll,
                                                  stream->mux->event_data);
     }
-    if (stream->mux == NULL || stream->mux->socket == NULL) {
+    if (stream->mux == nullptr || stream->mux->socket == nullptr) {
         return false;
     }
     stream->has_sent = true;
@@ -232,7 +233,7 @@ bool mux_stream_send(struct mux_stream *stream,
 struct cs_view mux_stream_take(struct mux_stream *stream, uint64_t *out_id)
 {
     struct mux_message *message = stream->taken;
-    if (message != NULL) {
+    if (message != nullptr) {
         if (message->is_event) {
             end_event(&message->event);
         } else {
@@ -242,8 +243,8 @@ struct cs_view mux_stream_take(struct mux_stream *stream, uint64_t *out_id)
     }
     message = stream->taken = STAILQ_FIRST(&stream->messages);
     *out_id = 0;
-    if (message == NULL) {
-        return view_of(NULL, 0);
+    if (message == nullptr) {
+        return view_of(nullptr, 0);
     }
     STAILQ_REMOVE_HEAD(&stream->messages, links);
     if (message->is_event) {
@@ -295,7 +296,7 @@ bool mux_stream_watch_signal(struct mux_stream *stream, int signal)
 {
     struct mux_socket *mux = stream->mux;
     if (stream->has_signal) {
-        (void)epoll_ctl(mux->poll, EPOLL_CTL_DEL, stream->signal, NULL);
+        (void)epoll_ctl(mux->poll, EPOLL_CTL_DEL, stream->signal, nullptr);
         LIST_REMOVE(stream, signaled_links);
         stream->has_signal = false;
     }
@@ -315,15 +316,15 @@ bool mux_stream_watch_signal(struct mux_stream *stream, int signal)
 void mux_stream_close(struct mux_stream *stream)
 {
     struct mux_socket *mux = stream->mux;
-    if (mux == NULL) {
+    if (mux == nullptr) {
         return;
     }
     uint64_t ignored = 0;
-    while (mux_stream_take(stream, &ignored).data != NULL) {
+    while (mux_stream_take(stream, &ignored).data != nullptr) {
     }
     if (stream->has_sent) {
         (void)send_message(stream, view_of_text("")); // a stopped engine needs no message
     }
     free_slot(mux, stream->index, mux->slots[stream->index].generation + 1);
-    *stream = (struct mux_stream){0};
+    *stream = (struct mux_stream){};
 }

@@ -61,8 +61,8 @@ static int end(struct task *task, enum task_state state)
 void task_destroy(struct task **task_slot)
 {
     struct task *task = *task_slot;
-    *task_slot = NULL;
-    if (task != NULL && end(task, ABANDONED) != RUNNING) {
+    *task_slot = nullptr;
+    if (task != nullptr && end(task, ABANDONED) != RUNNING) {
         release(task);
     }
 }
@@ -80,7 +80,7 @@ static void *run(void *context)
     if (end(task, DONE) == ABANDONED) {
         release(task);
     }
-    return NULL;
+    return nullptr;
 }
 
 void task_start(struct task *task)
@@ -98,7 +98,7 @@ void task_start(struct task *task)
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     int error = pthread_create(&thread, &attributes, run, task);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    (void)pthread_sigmask(SIG_SETMASK, &before, nullptr);
     if (error != 0) {
         (void)end(task, DONE);
     }

@@ -45,7 +45,7 @@ bool text_is_graphic(struct cs_view text, const char *excluded)
 {
     for (size_t i = 0; i < text.bytes; i++) {
         uint8_t byte = text.data[i];
-        if (byte <= ' ' || byte > '~' || strchr(excluded, byte) != NULL) {
+        if (byte <= ' ' || byte > '~' || strchr(excluded, byte) != nullptr) {
             return false;
         }
     }
@@ -84,7 +84,7 @@ bool text_take_part(struct cs_view *rest, char separator, struct cs_view *out_pa
         return false;
     }
     const uint8_t *end = memchr(rest->data, separator, rest->bytes);
-    if (end == NULL) {
+    if (end == nullptr) {
         *out_part = *rest;
         *rest = view_of(rest->data + rest->bytes, 0);
         return true;
@@ -97,8 +97,8 @@ bool text_take_part(struct cs_view *rest, char separator, struct cs_view *out_pa
 
 bool text_has_option(struct cs_view query, const char *name)
 {
-    struct cs_view part = {0};
-    struct cs_view word = {0};
+    struct cs_view part = {};
+    struct cs_view word = {};
     while (text_take_part(&query, '&', &part)) {
         if (text_take_part(&part, '=', &word) && view_is_text(word, name)) {
             return true;
@@ -188,7 +188,7 @@ void text_format(struct cs_buffer *out, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    const int bytes = vsnprintf(NULL, 0, format, arguments);
+    const int bytes = vsnprintf(nullptr, 0, format, arguments);
     va_end(arguments);
     CHECK(bytes >= 0);
     char *end = (char *)buffer_reserve(out, (size_t)bytes + 1);

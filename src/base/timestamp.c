@@ -16,14 +16,14 @@ take(const char *text, const char *format, size_t bytes, struct tm *out)
 {
     const char *rest = strptime(text, format, out);
     return rest == text + bytes && text_is_graphic(view_of(text, bytes), "") ? rest
-                                                                             : NULL;
+                                                                             : nullptr;
 }
 
 /* Discards a fraction, because the result is in whole seconds. */
 static const char *take_time(const char *text, struct tm *out)
 {
     const char *rest = take(text, "%H:%M:%S", strlen("14:00:00"), out);
-    if (rest == NULL) {
+    if (rest == nullptr) {
         return take(text, "%H:%M", strlen("14:00"), out);
     }
     const size_t digits = rest[0] == '.' ? strspn(rest + 1, "0123456789") : 0;
@@ -37,14 +37,14 @@ bool timestamp_parse(struct cs_view text, uint64_t *out_s)
     struct tm parts = {};
     struct tm zone = {};
     if (text.bytes <= DATE_BYTES || text.bytes >= sizeof copy ||
-        memchr(text.data, '\0', text.bytes) != NULL) {
+        memchr(text.data, '\0', text.bytes) != nullptr) {
         return false;
     }
     memcpy(copy, text.data, text.bytes);
-    const bool has_date = take(copy, "%Y-%m-%d", DATE_BYTES, &parts) != NULL &&
-                          strchr("Tt ", copy[DATE_BYTES]) != NULL;
-    const char *rest = has_date ? take_time(copy + DATE_BYTES + 1, &parts) : NULL;
-    if (rest == NULL || parts.tm_sec >= 60 ||
+    const bool has_date = take(copy, "%Y-%m-%d", DATE_BYTES, &parts) != nullptr &&
+                          strchr("Tt ", copy[DATE_BYTES]) != nullptr;
+    const char *rest = has_date ? take_time(copy + DATE_BYTES + 1, &parts) : nullptr;
+    if (rest == nullptr || parts.tm_sec >= 60 ||
         (strcasecmp(rest, "Z") != 0 &&
          take(rest, "%z", strlen("+01:00"), &zone) != copy + text.bytes)) {
         return false;
@@ -57,8 +57,8 @@ bool timestamp_parse(struct cs_view text, uint64_t *out_s)
 
 struct timestamp timestamp_format(uint64_t time_s, long offset_s)
 {
-    struct timestamp out = {0};
-    struct tm parts = {0};
+    struct timestamp out = {};
+    struct tm parts = {};
     const time_t shifted_s = (time_t)(time_s + (uint64_t)offset_s);
     (void)gmtime_r(&shifted_s, &parts);
     size_t bytes = strftime(out.text, sizeof out.text, "%Y-%m-%dT%H:%M:%SZ", &parts);

@@ -33,7 +33,7 @@
     {                                                                                    \
         struct type *node = RB_ROOT(tree);                                               \
         int order = 0;                                                                   \
-        while (node != NULL && (order = view_compare(key, key_of(node))) != 0) {         \
+        while (node != nullptr && (order = view_compare(key, key_of(node))) != 0) {      \
             node = order < 0 ? RB_LEFT(node, links) : RB_RIGHT(node, links);             \
         }                                                                                \
         return node;                                                                     \
@@ -41,8 +41,8 @@
     static inline __attribute__((unused)) struct type *name##_find_from(                 \
         const struct name *tree, struct cs_view key)                                     \
     {                                                                                    \
-        struct type *first = NULL;                                                       \
-        for (struct type *node = RB_ROOT(tree); node != NULL;) {                         \
+        struct type *first = nullptr;                                                    \
+        for (struct type *node = RB_ROOT(tree); node != nullptr;) {                      \
             bool is_reached = view_compare(key, key_of(node)) <= 0;                      \
             first = is_reached ? node : first;                                           \
             node = is_reached ? RB_LEFT(node, links) : RB_RIGHT(node, links);            \
@@ -54,17 +54,17 @@
 /* Redirects the tree from the node `old` to its copy. */
 #define TREE_RELINK(tree, old, copy, field)                                              \
     do {                                                                                 \
-        if (RB_PARENT(copy, field) == NULL) {                                            \
+        if (RB_PARENT(copy, field) == nullptr) {                                         \
             RB_ROOT(tree) = (copy);                                                      \
         } else if (RB_LEFT(RB_PARENT(copy, field), field) == (old)) {                    \
             RB_LEFT(RB_PARENT(copy, field), field) = (copy);                             \
         } else {                                                                         \
             RB_RIGHT(RB_PARENT(copy, field), field) = (copy);                            \
         }                                                                                \
-        if (RB_LEFT(copy, field) != NULL) {                                              \
+        if (RB_LEFT(copy, field) != nullptr) {                                           \
             RB_PARENT(RB_LEFT(copy, field), field) = (copy);                             \
         }                                                                                \
-        if (RB_RIGHT(copy, field) != NULL) {                                             \
+        if (RB_RIGHT(copy, field) != nullptr) {                                          \
             RB_PARENT(RB_RIGHT(copy, field), field) = (copy);                            \
         }                                                                                \
     } while (0)

@@ -41,8 +41,8 @@ static const struct {
     {"scan", "ls"},         {"decr", "incr"},        {"subscribe", "watch"},
     {"dump", "export"},     {"load", "import"},      {"flock", "lock"},
     {"append", "add"},      {"push", "add"},         {"refresh", "touch"},
-    {"move", NULL},         {"compact", NULL},       {"lease", NULL},
-    {"user", NULL},         {"auth", NULL},          {"compaction", NULL},
+    {"move", nullptr},      {"compact", nullptr},    {"lease", nullptr},
+    {"user", nullptr},      {"auth", nullptr},       {"compaction", nullptr},
 };
 
 enum {
@@ -80,7 +80,7 @@ static int reject_option(const char *name)
 {
     static const char *const OPTIONS[] = {"help", "version"};
     const char *nearest = cli_suggest_option(name, OPTIONS, 2);
-    if (nearest != NULL) {
+    if (nearest != nullptr) {
         log_message("consens: unknown option \"%s\"; did you mean \"--%s\"?", name,
                     nearest);
     } else {
@@ -93,7 +93,7 @@ static int reject_option(const char *name)
 static int reject_command(const char *prefix, const char *name)
 {
     const char *nearest = suggest_command(name);
-    if (nearest != NULL) {
+    if (nearest != nullptr) {
         log_message("%s: unknown command \"%s\"; did you mean \"%s\"?", prefix, name,
                     nearest);
     } else {
@@ -112,7 +112,7 @@ static const char *const GROUPS[][2] = {
     {"history", "Copy keys, or go back in time"},
     {"status", "Operate a cluster"},
     {"config", "Settings and help"},
-    {"", NULL},
+    {"", nullptr},
 };
 
 static void print_overview(FILE *stream)
@@ -148,8 +148,8 @@ static void print_overview(FILE *stream)
 
 int cli_run_help(int argc, char **argv)
 {
-    struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, NULL, NULL, NULL, &arguments);
+    struct cli_arguments arguments = {};
+    int code = cli_parse(argc, argv, nullptr, nullptr, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -162,20 +162,20 @@ int cli_run_help(int argc, char **argv)
         return CLI_OK;
     }
     const struct cli_command *command = cli_find_command(arguments.values[0]);
-    if (command == NULL) {
+    if (command == nullptr) {
         return reject_command("consens help", arguments.values[0]);
     }
     cli_print_help(command);
     return CLI_OK;
 }
 
-const struct cli_option cli_version_options[] = {{"json", .kind = CLI_FLAG}, {0}};
+const struct cli_option cli_version_options[] = {{"json", .kind = CLI_FLAG}, {}};
 
 int cli_run_version(int argc, char **argv)
 {
-    struct cli_arguments arguments = {0};
+    struct cli_arguments arguments = {};
     bool is_json = false;
-    int code = cli_parse(argc, argv, cli_version_options, &is_json, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_version_options, &is_json, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -183,7 +183,7 @@ int cli_run_version(int argc, char **argv)
         return CLI_USAGE;
     }
     if (is_json) {
-        struct cs_buffer line = {0};
+        struct cs_buffer line = {};
         struct json json = json_open_line(&line);
         json_put_text(&json, "version", RELEASE_VERSION);
         (void)json_print_line(&json);
@@ -220,8 +220,8 @@ static int run_command(const struct cli_command *command, int argc, char **argv)
                                       OPENSSL_INIT_NO_LOAD_CRYPTO_STRINGS,
                                   nullptr);
     }
-    int code = command->run != NULL ? command->run(argc, argv)
-                                    : cli_run_client(command, argc, argv);
+    int code = command->run != nullptr ? command->run(argc, argv)
+                                       : cli_run_client(command, argc, argv);
     if (code == CLI_SHOW_HELP) {
         cli_print_help(command);
         return console_flush(CLI_OK);
@@ -236,17 +236,17 @@ static int run_command(const struct cli_command *command, int argc, char **argv)
  */
 static bool follows_options(const struct cli_command *command, char **argv, int index)
 {
-    struct cs_buffer words = {0};
+    struct cs_buffer words = {};
     cli_append_words(&words, command);
     buffer_append(&words, " ", 2);
     int at = 1;
     while (at < index && strncmp(argv[at], "--", 2) == 0) {
         char word[NAMES_BYTES_MAX];
         (void)snprintf(word, sizeof word, "%s= ", argv[at]);
-        bool takes_value = strstr((const char *)words.data, word) != NULL;
+        bool takes_value = strstr((const char *)words.data, word) != nullptr;
         (void)snprintf(word, sizeof word, "%s ", argv[at]);
-        if (!takes_value && strchr(argv[at], '=') == NULL &&
-            strstr((const char *)words.data, word) == NULL) {
+        if (!takes_value && strchr(argv[at], '=') == nullptr &&
+            strstr((const char *)words.data, word) == nullptr) {
             break;
         }
         at += takes_value ? 2 : 1;
@@ -263,7 +263,7 @@ static bool move_command_first(int argc, char **argv)
 {
     for (int i = 2; i < argc; i++) {
         const struct cli_command *command = cli_find_command(argv[i]);
-        if (command != NULL && command->run != cli_run_etcd &&
+        if (command != nullptr && command->run != cli_run_etcd &&
             follows_options(command, argv, i)) {
             char *const names[] = {argv[i], argv[i + 1]};
             size_t count = command->run == cli_run_snapshot && i + 1 < argc ? 2 : 1;
@@ -283,7 +283,7 @@ int cli_main(int argc, char **argv)
     pid_one_leave();
     occupy_closed_streams();
     requests_ask_for_long_keys();
-    terminal_wrap_messages(NULL);
+    terminal_wrap_messages(nullptr);
     hints_note_program(argc > 0 ? argv[0] : "consens", argc > 1 ? argv[1] : "");
     if (argc > 0 && shell_command_is_etcd(argv[0])) {
         if (argc < 2 || strcmp(argv[1], "consens") != 0) {
@@ -304,7 +304,7 @@ int cli_main(int argc, char **argv)
         return reject_option(argv[1]);
     }
     const struct cli_command *command = cli_find_command(argv[1]);
-    if (command == NULL) {
+    if (command == nullptr) {
         return reject_command("consens", argv[1]);
     }
     return run_command(command, argc - 1, argv + 1);

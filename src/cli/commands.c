@@ -638,5 +638,5 @@ const struct cli_command *cli_find_command(const char *name)
             return &COMMANDS[i];
         }
     }
-    return NULL;
+    return nullptr;
 }

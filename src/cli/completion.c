@@ -26,7 +26,7 @@ static void print_names(void)
 
 static void print_words(const struct cli_command *command)
 {
-    struct cs_buffer words = {0};
+    struct cs_buffer words = {};
     if (command->takes_command) {
         print_names();
         (void)printf(" ");
@@ -276,7 +276,7 @@ static void print_fish(void)
     print_fish_keys();
     for (size_t i = 0; i < cli_command_count(); i++) {
         const struct cli_command *command = cli_command_at(i);
-        struct cs_buffer words = {0};
+        struct cs_buffer words = {};
         cli_append_words(&words, command);
         buffer_append(&words, "", 1);
         const char *word = (const char *)words.data;
@@ -309,8 +309,8 @@ int cli_run_completion(int argc, char **argv)
     } shells[] = {[SHELL_BASH] = {"bash", print_bash},
                   [SHELL_ZSH] = {"zsh", print_zsh},
                   [SHELL_FISH] = {"fish", print_fish}};
-    struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, NULL, NULL, NULL, &arguments);
+    struct cli_arguments arguments = {};
+    int code = cli_parse(argc, argv, nullptr, nullptr, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }

@@ -51,7 +51,7 @@ void console_sanitize(char *text)
 struct shown_key console_show_key(struct cs_view key)
 {
     struct shown_key shown;
-    struct cs_buffer escaped = {0};
+    struct cs_buffer escaped = {};
     const bool is_cut = key.bytes > SHOWN_KEY_BYTES;
     escape_append(&escaped, view_of(key.data, is_cut ? SHOWN_KEY_BYTES : key.bytes));
     buffer_append(&escaped, "", 1);

@@ -142,8 +142,8 @@ static void add_frames(void)
     for (size_t i = 0; i < frame_count; i++) {
         const struct symbol symbol = symbols_find(frames[i]);
         add(i > 0 ? " " : "");
-        add(symbol.name != NULL ? symbol.name : "?");
-        if (symbol.name != NULL) {
+        add(symbol.name != nullptr ? symbol.name : "?");
+        if (symbol.name != nullptr) {
             add("@0x");
             add_number(symbol.offset, 16, 1);
         }
@@ -167,7 +167,7 @@ static bool start_timer(void)
                              .sigev_signo = cause->si_signo};
     event._sigev_un._tid = reporter;
     return syscall(SYS_timer_create, CLOCK_MONOTONIC, &event, &timer) == 0 &&
-           syscall(SYS_timer_settime, timer, 0, &period, NULL) == 0;
+           syscall(SYS_timer_settime, timer, 0, &period, nullptr) == 0;
 }
 
 /* All signals are blocked before and after it. */
@@ -218,12 +218,12 @@ void crash_install(void)
                                .sa_flags = SA_SIGINFO | SA_ONSTACK};
     (void)sigfillset(&action.sa_mask); // also SIGPIPE, which a broken stderr raises
     symbols_init();
-    if (__sanitizer_print_stack_trace != NULL) {
-        (void)sigaction(SIGABRT, &action, NULL);
+    if (__sanitizer_print_stack_trace != nullptr) {
+        (void)sigaction(SIGABRT, &action, nullptr);
         return;
     }
     for (const struct fatal_signal *at = FATAL_SIGNALS; at->number != 0; at++) {
-        (void)sigaction(at->number, &action, NULL);
+        (void)sigaction(at->number, &action, nullptr);
     }
     fatal_signals_enable();
 }

@@ -10,19 +10,19 @@
 
 void cli_print_help(const struct cli_command *command)
 {
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     (void)printf("consens %s: %s\n\nexample: consens %s %s\n\n%s", command->name,
                  command->about, command->name, command->example, command->usage);
     if (command->run == cli_run_etcd) {
         cli_print_etcd_flags();
-    } else if (command->run_client != NULL) {
+    } else if (command->run_client != nullptr) {
         struct cli_option common[OPTIONS_MAX + 1];
         (void)remote_list_options(command, common);
         text_append(&out, "\n");
         cli_append_option_help(&out, common);
     }
     cli_append_option_help(&out, command->options);
-    if (command->notes != NULL) {
+    if (command->notes != nullptr) {
         text_format(&out, "\n%s", command->notes);
     }
     if (command->operation == OP_GET) {
@@ -41,7 +41,7 @@ void cli_print_help(const struct cli_command *command)
                     "condition failed, 4 failed and not applied, 5 outcome unknown,\n"
                     "6 access denied, 7 timed out and not applied.\n");
     }
-    if (command->run_client != NULL) {
+    if (command->run_client != nullptr) {
         text_append(
             &out,
             "\nConnection options, which \"consens help connection\" explains:\n"
@@ -53,7 +53,7 @@ void cli_print_help(const struct cli_command *command)
 /* Prints `consens help connection`: the options that all client commands share. */
 void cli_print_connection_help(void)
 {
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     struct cli_option options[OPTIONS_MAX + 1];
     (void)remote_list_options(&(struct cli_command){.has_no_output = true}, options);
     text_append(&out,
@@ -71,9 +71,9 @@ void cli_print_connection_help(void)
 
 void cli_append_words(struct cs_buffer *out, const struct cli_command *command)
 {
-    text_append(out, command->subcommands != NULL ? command->subcommands : "");
+    text_append(out, command->subcommands != nullptr ? command->subcommands : "");
     cli_append_option_words(out, command->options);
-    if (command->run_client != NULL) {
+    if (command->run_client != nullptr) {
         struct cli_option common[OPTIONS_MAX + 1];
         (void)remote_list_options(command, common);
         cli_append_option_words(out, common);

@@ -21,7 +21,7 @@ enum {
 void cli_append_option_help(struct cs_buffer *out, const struct cli_option *options)
 {
     for (const struct cli_option *row = options; cli_is_row(row); row++) {
-        if (row->name == NULL) {
+        if (row->name == nullptr) {
             text_append(out, row->help);
             continue;
         }
@@ -32,12 +32,12 @@ void cli_append_option_help(struct cs_buffer *out, const struct cli_option *opti
         (void)snprintf(head, sizeof head, "  %s--%s%s%s",
                        row->letter != 0 ? short_form : "", row->name,
                        row->kind == CLI_OPTIONAL ? "=" : " ",
-                       row->argument != NULL ? row->argument : "");
-        if (row->help != NULL && strlen(head) >= HELP_COLUMN) {
+                       row->argument != nullptr ? row->argument : "");
+        if (row->help != nullptr && strlen(head) >= HELP_COLUMN) {
             text_format(out, "%s\n", head);
             head[0] = '\0';
         }
-        while (row->help != NULL && text_take_part(&rest, '\n', &line)) {
+        while (row->help != nullptr && text_take_part(&rest, '\n', &line)) {
             text_format(out, "%-*s%.*s\n", HELP_COLUMN, head, (int)line.bytes,
                         (const char *)line.data);
             head[0] = '\0';
@@ -53,7 +53,7 @@ static bool needs_value(const struct cli_option *option)
 void cli_append_option_words(struct cs_buffer *out, const struct cli_option *options)
 {
     for (const struct cli_option *row = options; cli_is_row(row); row++) {
-        if (row->name != NULL) {
+        if (row->name != nullptr) {
             text_format(out, "--%s%s ", row->name, needs_value(row) ? "=" : "");
         }
     }
@@ -65,7 +65,7 @@ cli_suggest_option(const char *given, const char *const *names, size_t name_coun
     char name[NAME_BYTES] = "";
     const char *letters = given + strspn(given, "-");
     (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(letters, "="), letters);
-    const char *found = NULL;
+    const char *found = nullptr;
     size_t found_count = 0;
     for (size_t i = 0; i < name_count && strlen(name) == 1; i++) {
         if (names[i][0] == name[0]) {
@@ -97,7 +97,7 @@ static bool is_exact(int value, char **argv, const struct option *longs)
     }
     const char *given = given_option(value, argv);
     const char *name = longs[value == 'h' ? 0 : value - FIRST_VALUE + 1].name;
-    CHECK(name != NULL);
+    CHECK(name != nullptr);
     if (strncmp(given, "--", 2) != 0) {
         return strlen(given) == 2 || strcmp(given, "-help") == 0; // not -http-addr
     }
@@ -132,19 +132,19 @@ static const struct {
     {" lock ", " timeout try ", "--wait TIME to limit the wait for the lock"},
     {" rollback ", " resume ",
      "the same command again, with --as-of N if it had that; it needs no directory"},
-    {NULL, " rev ", "--revision N"},
-    {NULL, " keys-only ", "--keys"},
-    {NULL, " separator ", "--delimiter C"},
-    {NULL, " consistency stale ",
+    {nullptr, " rev ", "--revision N"},
+    {nullptr, " keys-only ", "--keys"},
+    {nullptr, " separator ", "--delimiter C"},
+    {nullptr, " consistency stale ",
      "--local for a read that may be stale, and otherwise no option"},
-    {NULL, " prev-kv ", "--prev-item"},
-    {NULL, " cas modify-index ", "--if-revision N"},
-    {NULL, " w write-out detailed format ",
+    {nullptr, " prev-kv ", "--prev-item"},
+    {nullptr, " cas modify-index ", "--if-revision N"},
+    {nullptr, " w write-out detailed format ",
      "--json for output as JSON, with the fields of consens"},
-    {NULL, " http-addr ", "--endpoints LIST"},
-    {NULL, " cacert ca-file ", "--ca FILE"},
-    {NULL, " token ", "--token-file FILE, or set CONSENS_TOKEN"},
-    {NULL, " command-timeout dial-timeout ", "--timeout TIME"},
+    {nullptr, " http-addr ", "--endpoints LIST"},
+    {nullptr, " cacert ca-file ", "--ca FILE"},
+    {nullptr, " token ", "--token-file FILE, or set CONSENS_TOKEN"},
+    {nullptr, " command-timeout dial-timeout ", "--timeout TIME"},
 };
 // clang-format on
 
@@ -153,7 +153,7 @@ static bool has_word(const char *list, const char *given)
 {
     char word[NAME_BYTES];
     (void)snprintf(word, sizeof word, " %.*s ", (int)strcspn(given, "="), given);
-    return strstr(list, word) != NULL;
+    return strstr(list, word) != nullptr;
 }
 
 /* Users type the flags of etcdctl or Consul from habit. Returns the equivalent here, or NULL. */
@@ -164,22 +164,23 @@ translate_habit(const char *command, const char *given, const struct option *lon
         const char *advice = HABITS[i].advice;
         struct cs_view option = view_of(advice + 2, strcspn(advice + 2, " "));
         bool applies =
-            HABITS[i].commands != NULL && has_word(HABITS[i].commands, command);
-        for (size_t j = 0; HABITS[i].commands == NULL && longs[j].name != NULL; j++) {
+            HABITS[i].commands != nullptr && has_word(HABITS[i].commands, command);
+        for (size_t j = 0; HABITS[i].commands == nullptr && longs[j].name != nullptr;
+             j++) {
             applies = applies || view_is_text(option, longs[j].name);
         }
         if (applies && has_word(HABITS[i].flags, given + strspn(given, "-"))) {
             return advice;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Appends the advice, but withholds it if it would delete all keys. */
 static void add_translation(struct error *out, char **argv, const char *advice)
 {
-    for (char **word = argv; *word != NULL; word++) {
-        if (**word == '\0' && strstr(advice, "consens clear") != NULL) {
+    for (char **word = argv; *word != nullptr; word++) {
+        if (**word == '\0' && strstr(advice, "consens clear") != nullptr) {
             error_add(out, "an empty prefix would delete every key");
             return;
         }
@@ -194,33 +195,33 @@ static int reject_option(char **argv,
 {
     const char *names[OPTIONS_MAX + 1];
     size_t count = 0;
-    for (; longs[count].name != NULL; count++) {
+    for (; longs[count].name != nullptr; count++) {
         names[count] = longs[count].name;
     }
     const char *nearest = cli_suggest_option(given, names, count);
     const char *ours = translate_habit(argv[0], given, longs);
     const char *value = strchr(given, '=');
     bool may_be_argument = has_word(" lock env ", argv[0]); // they need a command
-    struct error advice = {0};
-    if (value != NULL &&
+    struct error advice = {};
+    if (value != nullptr &&
         (has_word(" false False FALSE f F ", value + 1) ||
          strcmp(given, "--prefix=0") == 0 || strcmp(given, "-recurse=0") == 0)) {
         error_add(&advice, "to turn a flag off, omit it");
-    } else if (ours != NULL) {
+    } else if (ours != nullptr) {
         add_translation(&advice, argv, ours);
-    } else if (nearest != NULL) {
+    } else if (nearest != nullptr) {
         error_add(&advice, "did you mean \"--%s\"?", nearest);
     } else {
         error_add(&advice, "see \"consens help %s\"", argv[0]);
         may_be_argument = may_be_argument || strncmp(given, "--", 2) != 0;
     }
-    if (may_be_argument && dash_advice != NULL) {
-        error_add(&advice, "%s %s", ours == NULL && nearest != NULL ? " Also," : ";",
-                  dash_advice);
+    if (may_be_argument && dash_advice != nullptr) {
+        error_add(&advice, "%s %s",
+                  ours == nullptr && nearest != nullptr ? " Also," : ";", dash_advice);
     }
     // The value of another program's flag may be a token.
     log_message("consens %s: unknown option \"%.*s\"; %s", argv[0],
-                (int)strcspn(given, ours != NULL ? "=" : ""), given, advice.text);
+                (int)strcspn(given, ours != nullptr ? "=" : ""), given, advice.text);
     return CLI_USAGE;
 }
 
@@ -233,7 +234,7 @@ static void store(enum cli_kind kind, void *field, const char *value)
     } else if (kind == CLI_OPTIONAL) {
         struct cli_optional *optional = field;
         optional->is_given = true;
-        optional->value = value != NULL ? value : optional->value;
+        optional->value = value != nullptr ? value : optional->value;
     } else {
         struct cli_list *list = field;
         if (list->count++ < LIMIT_USER_GRANTS) {
@@ -249,15 +250,15 @@ static int next_option(int argc,
                        const struct cli_option *const *named)
 {
     char shorts[(OPTIONS_MAX + 1) * sizeof "h::"] = ":h::";
-    for (size_t i = 0, used = strlen(shorts); longs[i + 1].name != NULL; i++) {
+    for (size_t i = 0, used = strlen(shorts); longs[i + 1].name != nullptr; i++) {
         if (named[i]->letter != 0) { // with "::", -limit is one word, and not -l -i ...
             used += (size_t)snprintf(shorts + used, sizeof shorts - used,
                                      "%c::", named[i]->letter);
         }
     }
     // No other thread exists yet. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    int value = getopt_long(argc, argv, shorts, longs, NULL);
-    for (size_t i = 0; longs[i + 1].name != NULL; i++) {
+    int value = getopt_long(argc, argv, shorts, longs, nullptr);
+    for (size_t i = 0; longs[i + 1].name != nullptr; i++) {
         value = value == named[i]->letter ? longs[i + 1].val : value;
     }
     return value;
@@ -271,11 +272,11 @@ int cli_parse(int argc,
               struct cli_arguments *out_arguments)
 {
     struct option longs[OPTIONS_MAX + 2] = {{.name = "help", .val = 'h'}};
-    const struct cli_option *named[OPTIONS_MAX] = {0};
+    const struct cli_option *named[OPTIONS_MAX] = {};
     int count = 0;
     for (const struct cli_option *row = options; cli_is_row(row); row++) {
         CHECK(count < OPTIONS_MAX);
-        if (row->name != NULL) {
+        if (row->name != nullptr) {
             longs[count + 1] = (struct option){
                 .name = row->name,
                 .has_arg = needs_value(row)        ? required_argument
@@ -301,7 +302,7 @@ int cli_parse(int argc,
             return CLI_SHOW_HELP;
         }
         const struct cli_option *option = named[value - FIRST_VALUE];
-        CHECK(option != NULL);
+        CHECK(option != nullptr);
         // An unset variable in `--write $PREFIX --https-only` must not swallow the next option.
         if (option->kind == CLI_LIST && optarg == argv[optind - 1] &&
             strncmp(optarg, "--", 2) == 0) {
@@ -360,7 +361,7 @@ int cli_reject_subcommand(const char *command,
                           size_t name_count)
 {
     const char *nearest = name_find_nearest(given, names, name_count);
-    struct error choices = {0};
+    struct error choices = {};
     for (size_t i = 0; i < name_count; i++) {
         const char *separator = i + 1 < name_count ? ", " : " or ";
         error_add(&choices, "%s%s", i > 0 ? separator : "", names[i]);
@@ -368,7 +369,7 @@ int cli_reject_subcommand(const char *command,
     if (given[0] == '\0') {
         log_message("consens %s: the subcommand is missing; use %s", command,
                     choices.text);
-    } else if (nearest != NULL) {
+    } else if (nearest != nullptr) {
         log_message("consens %s: unknown command \"%s\"; did you mean \"%s\"?", command,
                     given, nearest);
     } else {
@@ -385,8 +386,8 @@ bool cli_read_number(const char *command,
                      uint64_t *number)
 {
     struct value value = {.number = *number};
-    struct error error = {0};
-    if (text != NULL && !value_parse(&rule, text, &value, &error)) {
+    struct error error = {};
+    if (text != nullptr && !value_parse(&rule, text, &value, &error)) {
         log_message("consens %s: --%s: %s", command, option, error.text);
         return false;
     }

@@ -43,7 +43,7 @@ struct cli_option {
 // clang-format off
 #define CLI_FIELD(type, field)                                                           \
     .offset = offsetof(type, field),                                                     \
-    .kind = _Generic(((type *)NULL)->field, bool: CLI_FLAG, const char *: CLI_VALUE,     \
+    .kind = _Generic(((type *)nullptr)->field, bool: CLI_FLAG, const char *: CLI_VALUE,  \
                      struct cli_list: CLI_LIST, struct cli_optional: CLI_OPTIONAL)
 // clang-format on
 
@@ -68,7 +68,7 @@ int cli_parse(int argc,
 /* False at the end of a table, and for NULL. */
 static inline bool cli_is_row(const struct cli_option *option)
 {
-    return option != NULL && (option->name != NULL || option->help != NULL);
+    return option != nullptr && (option->name != nullptr || option->help != nullptr);
 }
 
 /* Append the help lines of the options, and their completion words. */

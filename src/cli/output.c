@@ -65,7 +65,7 @@ static void catch_signals(void)
 static int directory_bytes(const char *path)
 {
     const char *slash = strrchr(path, '/');
-    return slash == NULL ? 0 : (int)(slash - path) + 1;
+    return slash == nullptr ? 0 : (int)(slash - path) + 1;
 }
 
 /* Picks a random name in the directory of `beside`, without creating the file. 0 or an errno. */
@@ -134,7 +134,7 @@ static const char *choose_temp_directory(char variable[ENVIRONMENT_TEXT_BYTES])
     const char *directory = environment_read("TMPDIR", variable);
     bool has_disk =
         !file_system_is_memory(DISK_DIRECTORY) && access(DISK_DIRECTORY, W_OK) == 0;
-    return directory == NULL || (has_disk && file_system_is_memory(directory))
+    return directory == nullptr || (has_disk && file_system_is_memory(directory))
                ? DISK_DIRECTORY
                : directory;
 }

@@ -79,6 +79,6 @@ void pid_one_leave(void)
     if (!has_terminal()) { // a signal to the group of PID 1 then arrives once, too
         (void)setpgid(0, 0);
     }
-    (void)sigaction(SIGCHLD, &old_action, NULL);
-    (void)pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
+    (void)sigaction(SIGCHLD, &old_action, nullptr);
+    (void)pthread_sigmask(SIG_SETMASK, &old_mask, nullptr);
 }

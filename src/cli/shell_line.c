@@ -22,7 +22,7 @@ struct splitter {
 
 static bool is_one_of(char character, const char *set)
 {
-    return character != '\0' && strchr(set, character) != NULL;
+    return character != '\0' && strchr(set, character) != nullptr;
 }
 
 static void add(struct splitter *splitter, char character)
@@ -57,8 +57,8 @@ static void add_variable(struct splitter *splitter, const char *name, bool may_s
     const char *value = getenv(name);
     // Text that is inserted directly after a name would change the name.
     splitter->has_failed |=
-        value == NULL || (splitter->at[0] == '\0' && splitter->line->current < 0);
-    for (; value != NULL && *value != '\0'; value++) {
+        value == nullptr || (splitter->at[0] == '\0' && splitter->line->current < 0);
+    for (; value != nullptr && *value != '\0'; value++) {
         if (may_split && text_is_whitespace(*value)) {
             end_word(splitter);
         } else {
@@ -177,7 +177,7 @@ bool shell_line_quote_for_bash(const struct shell_line *line,
                                struct cs_view rest,
                                struct cs_buffer *out)
 {
-    struct cs_buffer quoted = {0};
+    struct cs_buffer quoted = {};
     for (size_t i = 0; i < rest.bytes; i++) {
         add_quoted(&quoted, line->quote, (char)rest.data[i]);
     }

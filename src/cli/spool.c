@@ -11,8 +11,8 @@ enum { CHUNK_BYTES = 2 * 1024 * 1024 };
 static int write_tail(struct spool *spool)
 {
     const uint64_t bytes = spool->tail.bytes;
-    spool->file = spool->file != NULL ? spool->file : output_open_temporary();
-    if (spool->file == NULL) {
+    spool->file = spool->file != nullptr ? spool->file : output_open_temporary();
+    if (spool->file == nullptr) {
         return errno;
     }
     int error = output_write_all(fileno(spool->file), &bytes, sizeof bytes);
@@ -62,10 +62,10 @@ bool spool_read(struct spool *spool, uint64_t *at, struct cs_view *out_chunk)
 
 void spool_fini(struct spool *spool)
 {
-    if (spool->file != NULL) {
+    if (spool->file != nullptr) {
         (void)fclose(spool->file);
     }
     buffer_fini(&spool->tail);
     buffer_fini(&spool->chunk);
-    *spool = (struct spool){0};
+    *spool = (struct spool){};
 }

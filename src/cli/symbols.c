@@ -51,7 +51,7 @@ static int note_file(struct dl_phdr_info *file, size_t bytes, void *context)
 
 void symbols_init(void)
 {
-    (void)dl_iterate_phdr(note_file, NULL);
+    (void)dl_iterate_phdr(note_file, nullptr);
 }
 
 struct cs_view symbols_build_id(void)
@@ -64,7 +64,7 @@ void symbols_load(void)
 {
     int file = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
     const char *image =
-        mmap(NULL, (size_t)lseek(file, 0, SEEK_END), PROT_READ, MAP_PRIVATE, file, 0);
+        mmap(nullptr, (size_t)lseek(file, 0, SEEK_END), PROT_READ, MAP_PRIVATE, file, 0);
     (void)close(file);
     if (image == MAP_FAILED) {
         return;
@@ -97,10 +97,10 @@ struct symbol symbols_find(uintptr_t address)
         if (address - at->start < at->bytes) {
             uintptr_t offset = address - at->base;
             const char *slash = strrchr(at->path, '/');
-            const char *file = slash != NULL ? slash + 1 : at->path;
+            const char *file = slash != nullptr ? slash + 1 : at->path;
             return (struct symbol){file[0] != '\0' ? file : find_function(offset),
                                    offset};
         }
     }
-    return (struct symbol){0};
+    return (struct symbol){};
 }

@@ -43,7 +43,7 @@ struct calls *calls_new(struct consens_client *client, const struct endpoints *e
     struct calls *calls = alloc_zeroed(1, sizeof *calls);
     if (!links_init(&calls->links, endpoints)) {
         free(calls);
-        return NULL;
+        return nullptr;
     }
     calls->client = client;
     tries_init(&calls->tries);
@@ -57,7 +57,7 @@ struct calls *calls_new(struct consens_client *client, const struct endpoints *e
 void calls_destroy(struct calls **calls_slot)
 {
     struct calls *calls = *calls_slot;
-    if (calls == NULL) {
+    if (calls == nullptr) {
         return;
     }
     (void)zmq_msg_close(&calls->message);
@@ -68,7 +68,7 @@ void calls_destroy(struct calls **calls_slot)
     buffer_fini(&calls->packed);
     outcome_fini(&calls->session_refusal);
     free(calls);
-    *calls_slot = NULL;
+    *calls_slot = nullptr;
 }
 
 void calls_take(struct calls *calls, struct consens_future *future)
@@ -81,7 +81,7 @@ void calls_take(struct calls *calls, struct consens_future *future)
     future->call.state = CALL_WAITING;
     future->call.failures_before = calls->links.failure_count;
     TAILQ_INSERT_TAIL(&calls->active, future, call.links);
-    if (calls->first_new == NULL) {
+    if (calls->first_new == nullptr) {
         calls->first_new = future;
     }
 }
@@ -136,8 +136,8 @@ static void lose_try(struct calls *calls,
 
 void calls_lose_link(struct calls *calls, uint32_t link, uint64_t now_ms)
 {
-    struct consens_future *future = NULL;
-    struct consens_future *next = NULL;
+    struct consens_future *future = nullptr;
+    struct consens_future *next = nullptr;
     TAILQ_FOREACH_SAFE(future, &calls->active, call.links, next)
     {
         if (future->call.state == CALL_SENT && future->call.link == link) {
@@ -182,7 +182,7 @@ get_number(struct calls *calls, struct consens_future *future, uint64_t now_ms)
     if (!call_needs_number(future) || tries_give_number(&calls->tries, &future->call)) {
         return true;
     }
-    if (calls->first_unnumbered == NULL) {
+    if (calls->first_unnumbered == nullptr) {
         calls->first_unnumbered = future;
     }
     want_session(calls, future, now_ms);
@@ -223,9 +223,9 @@ static void send_batch(struct calls *calls, struct try_batch *batch, uint64_t no
     link->batch_count += is_sent && batch->count > 1 ? 1 : 0;
     for (uint32_t i = 0; i < batch->count; i++) {
         struct consens_future *future = tries_find(&calls->tries, batch->ids[i]);
-        if (future != NULL && is_sent) {
+        if (future != nullptr && is_sent) {
             future->call.is_merged = batch->count > 1;
-        } else if (future != NULL) {
+        } else if (future != nullptr) {
             take_back(calls, &future->call, now_ms);
         }
     }
@@ -389,7 +389,7 @@ static void scan_call(struct calls *calls, struct consens_future *future, uint64
 
 static struct consens_future *add_opener(struct calls *calls, uint64_t now_ms)
 {
-    struct consens_request *request = request_of(OP_SESSION, NULL, 0, NULL, 0);
+    struct consens_request *request = request_of(OP_SESSION, nullptr, 0, nullptr, 0);
     struct consens_future *future =
         future_new(calls->client, request, now_ms + request->base.timeout_ms);
     consens_request_destroy(&request);
@@ -419,11 +419,11 @@ static void open_sessions(struct calls *calls, uint64_t now_ms)
 /* The opener is scanned last, because the writes that wait for a session set its failover time. */
 static void scan_opener(struct calls *calls, uint64_t now_ms)
 {
-    if (calls->opener == NULL && calls->opener_failover_ms != 0 &&
+    if (calls->opener == nullptr && calls->opener_failover_ms != 0 &&
         (calls->further_count == 0 || calls->tries.session_count == 0)) {
         open_sessions(calls, now_ms);
     }
-    if (calls->opener == NULL) {
+    if (calls->opener == nullptr) {
         return;
     }
     struct client_call *call = &calls->opener->call;
@@ -436,7 +436,7 @@ static void scan_opener(struct calls *calls, uint64_t now_ms)
 
 static bool has_number_to_give(const struct calls *calls)
 {
-    return calls->first_unnumbered != NULL && tries_has_number(&calls->tries);
+    return calls->first_unnumbered != nullptr && tries_has_number(&calls->tries);
 }
 
 /* Between timers and failures, only new calls and writes that lack a number can proceed. */
@@ -447,7 +447,7 @@ void calls_scan(struct calls *calls, uint64_t now_ms)
         calls->opener_failover_ms = 0;
         calls->scan_at_ms = UINT64_MAX;
         calls->first_new = TAILQ_FIRST(&calls->active);
-        calls->first_unnumbered = NULL;
+        calls->first_unnumbered = nullptr;
     }
     while (has_number_to_give(calls)) {
         struct consens_future *future = calls->first_unnumbered;
@@ -456,7 +456,7 @@ void calls_scan(struct calls *calls, uint64_t now_ms)
             scan_call(calls, future, now_ms);
         }
     }
-    while (calls->first_new != NULL) {
+    while (calls->first_new != nullptr) {
         struct consens_future *future = calls->first_new;
         calls->first_new = TAILQ_NEXT(future, call.links);
         if (future != calls->opener) {
@@ -490,7 +490,7 @@ void calls_complete_all(struct calls *calls)
 void calls_end_batch(struct calls *calls, uint32_t link, uint64_t now_ms)
 {
     struct link *item = &calls->links.items[link];
-    struct consens_future *future = NULL;
+    struct consens_future *future = nullptr;
     item->batch_count -= item->batch_count > 0 ? 1 : 0;
     if (item->batch_count > 0 || !item->has_rejected) {
         return;
@@ -520,8 +520,8 @@ static void reject_batch(struct calls *calls,
 /* Any other response without an id can be matched only if one call is outstanding on the link. */
 static struct consens_future *match_only(struct calls *calls, uint32_t link)
 {
-    struct consens_future *found = NULL;
-    struct consens_future *future = NULL;
+    struct consens_future *found = nullptr;
+    struct consens_future *future = nullptr;
     uint32_t count = 0;
     TAILQ_FOREACH(future, &calls->active, call.links)
     {
@@ -533,7 +533,7 @@ static struct consens_future *match_only(struct calls *calls, uint32_t link)
     if (count != 1) {
         links_avoid(&calls->links, link);
     }
-    return count == 1 ? found : NULL;
+    return count == 1 ? found : nullptr;
 }
 
 static void complete_with_session(struct calls *calls,
@@ -651,7 +651,7 @@ void calls_receive(struct calls *calls,
     struct consens_future *future =
         has_no_id ? match_only(calls, link) : tries_find(&calls->tries, response->id);
     holds_note_response(&calls->links.items[link], response, now_ms);
-    if (future == NULL || !succession_accepts(calls, future, link, response, now_ms)) {
+    if (future == nullptr || !succession_accepts(calls, future, link, response, now_ms)) {
         return;
     }
     struct client_call *call = &future->call;

@@ -49,7 +49,7 @@ static inline struct link *calls_link_of(const struct calls *calls,
 static inline const char *calls_endpoint_of(const struct calls *calls,
                                             const struct client_call *call)
 {
-    return call->try_count > 0 ? calls_link_of(calls, call)->endpoint : NULL;
+    return call->try_count > 0 ? calls_link_of(calls, call)->endpoint : nullptr;
 }
 
 /* True if a response with this id, or without one, belongs to the last try. */

@@ -142,7 +142,7 @@ static void note_connection(struct consens_client *client, const struct link *li
     const struct credential_key *key =
         credential_key_at(link->credential, link->key_index);
     client_lock(client);
-    if (key != NULL) {
+    if (key != nullptr) {
         memcpy(client->server_key, key->server_key, CURVE_KEY_BYTES);
     }
     (void)snprintf(client->transport_address, HOST_ADDRESS_BYTES, "%s",
@@ -175,7 +175,7 @@ static void serve_link(struct calls *calls, uint32_t index, uint64_t now_ms)
     enum link_state before = link->state;
     bool is_healthy = link->channel != nullptr ? serve_channel(calls, index, now_ms)
                                                : serve_sockets(calls, index, now_ms);
-    if (is_healthy && link->report.refusal != NULL) {
+    if (is_healthy && link->report.refusal != nullptr) {
         link->error = link->report.refusal;
         link->last_refusal = link->report.refusal;
         is_healthy = false;
@@ -317,7 +317,7 @@ static void *run(void *context)
         }
     }
     client_finish(client);
-    return NULL;
+    return nullptr;
 }
 
 /* ---- creating and destroying ------------------------------------------------------- */
@@ -340,7 +340,7 @@ static bool start(struct consens_client *client,
 {
     static const char shortage[] = "cannot create a client: out of files or threads";
     client->calls = calls_new(client, endpoints);
-    if (client->wake_descriptor < 0 || client->calls == NULL) {
+    if (client->wake_descriptor < 0 || client->calls == nullptr) {
         return error_set(out_error, "%s", shortage);
     }
     client->calls->links.credential = *credential;
@@ -349,7 +349,7 @@ static bool start(struct consens_client *client,
     if (!links_await_address(&client->calls->links, out_error)) {
         return false;
     }
-    return pthread_create(&client->thread, NULL, run, client) == 0 ||
+    return pthread_create(&client->thread, nullptr, run, client) == 0 ||
            error_set(out_error, "%s", shortage);
 }
 
@@ -362,13 +362,13 @@ consens_client_t *client_new(const struct endpoints *endpoints,
     sigset_t before;
     (void)sigfillset(&all);
     CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    struct consens_client *client = has_resources(out_error) ? client_alloc() : NULL;
-    if (client != NULL && !start(client, endpoints, credential, out_error)) {
+    struct consens_client *client = has_resources(out_error) ? client_alloc() : nullptr;
+    if (client != nullptr && !start(client, endpoints, credential, out_error)) {
         calls_destroy(&client->calls);
         client_release(client);
-        client = NULL;
+        client = nullptr;
     }
-    CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
+    CHECK(pthread_sigmask(SIG_SETMASK, &before, nullptr) == 0);
     return client;
 }
 
@@ -380,10 +380,10 @@ static consens_client_t *new_from_text(const char *endpoints,
                                        size_t error_bytes)
 {
     struct endpoints list;
-    const char *text = endpoints != NULL ? endpoints : CONSENS_DEFAULT_ENDPOINT;
-    bool is_valid = credential != NULL && endpoints_parse(text, &list, error);
-    consens_client_t *client = is_valid ? client_new(&list, credential, error) : NULL;
-    if (client == NULL) {
+    const char *text = endpoints != nullptr ? endpoints : CONSENS_DEFAULT_ENDPOINT;
+    bool is_valid = credential != nullptr && endpoints_parse(text, &list, error);
+    consens_client_t *client = is_valid ? client_new(&list, credential, error) : nullptr;
+    if (client == nullptr) {
         (void)snprintf(out_error, error_bytes, "%s", error->text);
     }
     return client;
@@ -392,8 +392,8 @@ static consens_client_t *new_from_text(const char *endpoints,
 consens_client_t *
 consens_client_new(const char *endpoints, char *out_error, size_t error_bytes)
 {
-    const struct client_credential none = {0};
-    struct error error = {0};
+    const struct client_credential none = {};
+    struct error error = {};
     return new_from_text(endpoints, &none, &error, out_error, error_bytes);
 }
 
@@ -404,10 +404,10 @@ consens_client_t *consens_client_new_secure(const char *endpoints,
                                             size_t error_bytes)
 {
     struct client_credential credential;
-    struct error error = {0};
+    struct error error = {};
     bool is_valid = credential_from_token(token, ca_file, &credential, &error) &&
                     credential_check_server_key(&credential, &error);
-    consens_client_t *client = new_from_text(endpoints, is_valid ? &credential : NULL,
+    consens_client_t *client = new_from_text(endpoints, is_valid ? &credential : nullptr,
                                              &error, out_error, error_bytes);
     credential_fini(&credential);
     return client;
@@ -419,10 +419,10 @@ consens_client_t *consens_client_new_user(const char *endpoints,
                                           char *out_error,
                                           size_t error_bytes)
 {
-    struct client_credential credential = {0};
-    struct error error = {0};
+    struct client_credential credential = {};
+    struct error error = {};
     bool is_valid = credential_add_password(name, password, &credential, &error);
-    consens_client_t *client = new_from_text(endpoints, is_valid ? &credential : NULL,
+    consens_client_t *client = new_from_text(endpoints, is_valid ? &credential : nullptr,
                                              &error, out_error, error_bytes);
     credential_fini(&credential);
     return client;
@@ -453,12 +453,12 @@ void consens_client_set_sessions(consens_client_t *client, uint32_t count)
 
 void consens_client_destroy(consens_client_t **client_slot)
 {
-    struct consens_client *client = client_slot != NULL ? *client_slot : NULL;
-    if (client == NULL) {
+    struct consens_client *client = client_slot != nullptr ? *client_slot : nullptr;
+    if (client == nullptr) {
         return;
     }
     if (client_is_inherited(client)) {
-        *client_slot = NULL;
+        *client_slot = nullptr;
         return; // leak it: libzmq's threads may have been modifying it during fork()
     }
     CHECK(pthread_equal(pthread_self(), client->thread) == 0); // not from a callback
@@ -466,8 +466,9 @@ void consens_client_destroy(consens_client_t **client_slot)
     client->is_closing = true;
     client_wake(client);
     client_unlock(client);
-    CHECK(pthread_join(client->thread, NULL) == 0);
-    *client_slot = NULL; // not earlier: the last callbacks may send through this variable
+    CHECK(pthread_join(client->thread, nullptr) == 0);
+    *client_slot =
+        nullptr; // not earlier: the last callbacks may send through this variable
     calls_destroy(&client->calls);
     client_release(client);
 }
@@ -495,7 +496,7 @@ static struct overload find_overload(const struct consens_client *client, size_t
             "wait for some to complete",
             CONSENS_IN_FLIGHT_BYTES_MAX, client->in_flight_bytes + bytes};
     }
-    return (struct overload){0};
+    return (struct overload){};
 }
 
 static void submit(struct consens_client *client, struct consens_future *future)
@@ -505,7 +506,7 @@ static void submit(struct consens_client *client, struct consens_future *future)
     client_lock(client);
     struct overload overload = find_overload(client, bytes);
     bool is_closing = client->is_closing;
-    if (overload.message == NULL && !is_closing) {
+    if (overload.message == nullptr && !is_closing) {
         client->in_flight_count++;
         client->in_flight_bytes += bytes;
         future->is_counted = true;
@@ -520,11 +521,11 @@ static void submit(struct consens_client *client, struct consens_future *future)
     if (is_closing) {
         struct outcome outcome =
             outcome_of(CONSENS_CLOSED, CONSENS_APPLIED_NO,
-                       "the client is closing; the request was not sent", NULL);
+                       "the client is closing; the request was not sent", nullptr);
         future_finish(future, &outcome);
-    } else if (overload.message != NULL) {
+    } else if (overload.message != nullptr) {
         struct outcome outcome =
-            outcome_of(CONSENS_OVERLOADED, CONSENS_APPLIED_NO, overload.message, NULL);
+            outcome_of(CONSENS_OVERLOADED, CONSENS_APPLIED_NO, overload.message, nullptr);
         outcome.answer.limit = overload.limit;
         outcome.answer.actual = overload.actual;
         future_finish(future, &outcome);
@@ -537,7 +538,7 @@ static void send_future(struct consens_client *client, struct consens_future *fu
     future->is_owned = true; // no lock needed: no other thread knows it yet
     if (request->refusal != CONSENS_OK) {
         struct outcome outcome =
-            outcome_of(request->refusal, CONSENS_APPLIED_NO, request->reason, NULL);
+            outcome_of(request->refusal, CONSENS_APPLIED_NO, request->reason, nullptr);
         outcome.answer.limit = request->limit;
         outcome.answer.actual = request->actual;
         future_finish(future, &outcome);
@@ -585,7 +586,7 @@ consens_future_t *consens_watch(consens_client_t *client,
     future->event_context = context;
     future->callback = notify_end;
     if (is_inherited) {
-        consens_future_then(future, notify_end, NULL);
+        consens_future_then(future, notify_end, nullptr);
         return future;
     }
     if (request_op(request) != OP_WATCH) {

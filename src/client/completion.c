@@ -13,7 +13,7 @@ void complete_silently(struct calls *calls, struct consens_future *future)
         calls->first_unnumbered = TAILQ_NEXT(future, call.links);
     }
     if (calls->opener == future) {
-        calls->opener = NULL;
+        calls->opener = nullptr;
         calls->must_scan = true; // the waiting writes get numbers, or another opener
     } else if (call_opens_session(future)) {
         calls->further_count--;
@@ -32,7 +32,7 @@ static void amend(struct consens_answer *answer, const struct consens_future *fu
     }
     // A stored response omits a large previous value without saying so.
     if ((future->request->base.command.op.flags & OPERATION_PREV) != 0 &&
-        answer->value == NULL &&
+        answer->value == nullptr &&
         (answer->code == CONSENS_UPDATED || answer->code == CONSENS_DELETED)) {
         answer->is_dropped = true;
     }
@@ -90,7 +90,7 @@ static void complete_unreachable(struct calls *calls,
                                  const char *endpoint)
 {
     uint32_t index = 0;
-    bool is_starting = endpoint == NULL && links_find_starting(&calls->links, &index);
+    bool is_starting = endpoint == nullptr && links_find_starting(&calls->links, &index);
     struct outcome outcome =
         outcome_of(is_starting ? CONSENS_STARTING : CONSENS_UNREACHABLE,
                    CONSENS_APPLIED_NO, detail, endpoint);
@@ -100,7 +100,7 @@ static void complete_unreachable(struct calls *calls,
 static void
 complete_in_doubt(struct calls *calls, struct consens_future *future, const char *cause)
 {
-    struct error detail = {0};
+    struct error detail = {};
     (void)error_set(&detail, "the write may or may not have been applied: %s", cause);
     struct outcome outcome =
         outcome_of(CONSENS_OUTCOME_UNKNOWN, CONSENS_APPLIED_UNKNOWN, detail.text,
@@ -112,7 +112,7 @@ void complete_unknown(struct calls *calls,
                       struct consens_future *future,
                       const char *reason)
 {
-    struct error cause = {0};
+    struct error cause = {};
     (void)error_set(&cause, "a response from %s was lost (%s)",
                     calls_endpoint_of(calls, &future->call), reason);
     complete_in_doubt(calls, future, cause.text);
@@ -120,7 +120,7 @@ void complete_unknown(struct calls *calls,
 
 static void add_advice(const struct calls *calls, struct error *detail)
 {
-    if (calls->links.credential.advice != NULL) {
+    if (calls->links.credential.advice != nullptr) {
         error_add(detail, ". %s", calls->links.credential.advice);
     }
 }
@@ -130,7 +130,7 @@ struct outcome complete_copy_refusal(const struct calls *calls,
                                      const struct response *response)
 {
     struct response advised = *response;
-    struct error detail = {0};
+    struct error detail = {};
     if (response->result.status == CS_UNAUTHORIZED && response->detail.bytes > 0) {
         (void)error_set(&detail, "%.*s", (int)response->detail.bytes,
                         (const char *)response->detail.data);
@@ -151,7 +151,7 @@ void complete_refused(struct calls *calls,
         }
     } else if (future->call.is_in_doubt && answer->applied == CONSENS_APPLIED_NO) {
         // The refusal often says that nothing was applied, and may come from another node.
-        struct error cause = {0};
+        struct error cause = {};
         (void)error_set(&cause,
                         "the response to an earlier attempt was lost. This refusal "
                         "concerns only a later attempt: \"%s\"",
@@ -169,14 +169,14 @@ void complete_denied(struct calls *calls, struct consens_future *future)
     links_add_errors(&calls->links, &detail);
     add_advice(calls, &detail);
     struct outcome refusal =
-        outcome_of(CONSENS_UNAUTHORIZED, CONSENS_APPLIED_NO, detail.text, NULL);
+        outcome_of(CONSENS_UNAUTHORIZED, CONSENS_APPLIED_NO, detail.text, nullptr);
     complete_refused(calls, future, &refusal);
 }
 
 void complete_waiting_for_session(struct calls *calls, const struct outcome *refusal)
 {
-    struct consens_future *future = NULL;
-    struct consens_future *next = NULL;
+    struct consens_future *future = nullptr;
+    struct consens_future *next = nullptr;
     TAILQ_FOREACH_SAFE(future, &calls->active, call.links, next)
     {
         if (call_needs_number(future)) {
@@ -190,7 +190,7 @@ void complete_waiting_for_session(struct calls *calls, const struct outcome *ref
 void complete_two_clusters(struct calls *calls, struct consens_future *future)
 {
     struct outcome refusal = outcome_of(CONSENS_TWO_CLUSTERS, CONSENS_APPLIED_NO,
-                                        calls->survey.conflict.text, NULL);
+                                        calls->survey.conflict.text, nullptr);
     if (future == calls->opener && calls->tries.session_count == 0) {
         complete_waiting_for_session(calls, &refusal);
     }
@@ -220,11 +220,11 @@ static void complete_unsent(struct calls *calls, struct consens_future *future)
     const struct consens_future *opener = calls->opener;
     const struct outcome *refusal = &calls->session_refusal;
     struct error detail = {"no node could be reached in time"};
-    if (opener != NULL && outcome_is_set(&opener->call.outcome)) {
+    if (opener != nullptr && outcome_is_set(&opener->call.outcome)) {
         refusal = &opener->call.outcome;
     }
     bool was_answered = call_needs_number(future) && outcome_is_set(refusal) &&
-                        refusal->answer.endpoint != NULL;
+                        refusal->answer.endpoint != nullptr;
     if (!was_answered && links_have_denial(&calls->links)) {
         complete_denied(calls, future);
     } else if (call_needs_number(future) && outcome_is_set(refusal)) {
@@ -234,15 +234,15 @@ static void complete_unsent(struct calls *calls, struct consens_future *future)
         (void)error_set(&detail, "the write timed out in this client's queue, unsent "
                                  "(send fewer at once, or increase the timeout)");
         links_add_errors(&calls->links, &detail);
-        complete_unreachable(calls, future, detail.text, NULL);
-    } else if (call_needs_number(future) && opener != NULL &&
+        complete_unreachable(calls, future, detail.text, nullptr);
+    } else if (call_needs_number(future) && opener != nullptr &&
                opener->call.try_count > 0) {
         const char *name = calls_endpoint_of(calls, &opener->call);
         (void)error_set(&detail, "%s: %s did not respond", what, name);
         complete_unreachable(calls, future, detail.text, name);
     } else {
         links_add_errors(&calls->links, &detail);
-        complete_unreachable(calls, future, detail.text, NULL);
+        complete_unreachable(calls, future, detail.text, nullptr);
     }
 }
 
@@ -256,7 +256,7 @@ void complete_at_deadline(struct calls *calls, struct consens_future *future)
     if (call->state == CALL_SENT && is_write) {
         complete_unknown(calls, future, "none arrived before the deadline");
     } else if (outcome_is_set(&call->outcome)) {
-        struct outcome refusal = {0};
+        struct outcome refusal = {};
         outcome_move(&refusal, &call->outcome);
         complete_refused(calls, future, &refusal);
     } else if (call->is_in_doubt) {
@@ -265,7 +265,7 @@ void complete_at_deadline(struct calls *calls, struct consens_future *future)
         complete_unknown(calls, future,
                          has_reason ? link->error : "no other node was reached in time");
     } else if (call->try_count > 0) {
-        struct error detail = {0};
+        struct error detail = {};
         (void)error_set(&detail, "%s did not respond in time",
                         calls_endpoint_of(calls, call));
         if (link_has_transport(calls_link_of(calls, call))) { // a proxy may have said why

@@ -47,7 +47,7 @@ static void take_server_keys(struct client_credential *credential, struct cs_vie
 
 static void reload_ca_file(struct client_credential *credential)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     // Without O_NONBLOCK, a pipe that has no writer would stop the I/O thread.
     if (files_load(credential->file, O_NONBLOCK, CREDENTIAL_CA_BYTES_MAX, &text) == 0) {
         take_server_keys(credential, view_of_buffer(&text));
@@ -59,7 +59,7 @@ static void reload_ca_file(struct client_credential *credential)
 static bool set_file(struct client_credential *credential, const char *path)
 {
     char directory[CREDENTIAL_PATH_BYTES] = "";
-    bool is_joined = path[0] != '/' && getcwd(directory, sizeof directory) != NULL;
+    bool is_joined = path[0] != '/' && getcwd(directory, sizeof directory) != nullptr;
     int bytes = snprintf(credential->file, sizeof credential->file, "%s%s%s",
                          is_joined ? directory : "", is_joined ? "/" : "", path);
     return bytes >= 0 && (size_t)bytes < sizeof credential->file;
@@ -69,7 +69,7 @@ static bool load_ca_file(struct client_credential *credential,
                          const char *path,
                          struct error *out_error)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     int error = set_file(credential, path)
                     ? files_load(path, 0, CREDENTIAL_CA_BYTES_MAX, &text)
                     : ENAMETOOLONG;
@@ -78,7 +78,7 @@ static bool load_ca_file(struct client_credential *credential,
     bool is_utf16 = utf8_is_utf16(view_of_buffer(&text));
     bool is_ca = credential->has_ca_keys ||
                  (text.bytes > 0 &&
-                  memmem(text.data, text.bytes, PEM_START, strlen(PEM_START)) != NULL);
+                  memmem(text.data, text.bytes, PEM_START, strlen(PEM_START)) != nullptr);
     buffer_fini(&text);
     credential->reload = reload_ca_file;
     if (error != 0) {
@@ -108,7 +108,7 @@ bool credential_from_token(const char *token,
     out_credential->keys[0].own = curve_pair_of(parsed.secret);
     memcpy(out_credential->keys[0].server_key, parsed.server_key, CURVE_KEY_BYTES);
     explicit_bzero(&parsed, sizeof parsed);
-    return ca_file == NULL || load_ca_file(out_credential, ca_file, out_error);
+    return ca_file == nullptr || load_ca_file(out_credential, ca_file, out_error);
 }
 
 bool credential_add_password(const char *name,
@@ -116,7 +116,7 @@ bool credential_add_password(const char *name,
                              struct client_credential *credential,
                              struct error *out_error)
 {
-    if (name != NULL && password != NULL) {
+    if (name != nullptr && password != nullptr) {
         credential->prefix_bytes = password_pack_prefix(
             view_of_text(name), view_of_text(password), credential->prefix);
     }
@@ -128,7 +128,7 @@ bool credential_add_password(const char *name,
 bool credential_check_server_key(const struct client_credential *credential,
                                  struct error *out_error)
 {
-    static const uint8_t NONE[CURVE_KEY_BYTES] = {0};
+    static const uint8_t NONE[CURVE_KEY_BYTES] = {};
     return memcmp(credential->keys[0].server_key, NONE, sizeof NONE) != 0 ||
            error_set(out_error,
                      "the token has no server key, so the client also needs the CA file "
@@ -144,7 +144,7 @@ void credential_fini(struct client_credential *credential)
 
 void credential_reload(struct client_credential *credential)
 {
-    if (credential->reload != NULL) {
+    if (credential->reload != nullptr) {
         credential->reload(credential);
     }
 }
@@ -153,7 +153,7 @@ const struct credential_key *credential_key_at(const struct client_credential *c
                                                uint32_t index)
 {
     uint32_t count = credential->key_count;
-    return count > 0 ? &credential->keys[index % count] : NULL;
+    return count > 0 ? &credential->keys[index % count] : nullptr;
 }
 
 static void set_key(void *socket, int option, const uint8_t key[CURVE_KEY_BYTES])
@@ -166,7 +166,7 @@ void credential_apply(const struct client_credential *credential,
                       void *socket)
 {
     const struct credential_key *key = credential_key_at(credential, index);
-    if (key == NULL) {
+    if (key == nullptr) {
         return;
     }
     set_key(socket, ZMQ_CURVE_SERVERKEY, key->server_key);

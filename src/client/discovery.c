@@ -25,8 +25,8 @@ bool discovery_is_allowed(void)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
     const char *value = environment_read("CONSENS_DISCOVERY", text);
-    return value == NULL || (strcmp(value, "off") != 0 && strcmp(value, "false") != 0 &&
-                             strcmp(value, "0") != 0);
+    return value == nullptr || (strcmp(value, "off") != 0 &&
+                                strcmp(value, "false") != 0 && strcmp(value, "0") != 0);
 }
 
 void discovery_switch(struct discovery *discovery,
@@ -36,7 +36,7 @@ void discovery_switch(struct discovery *discovery,
 {
     if (discovery->is_on != is_on) {
         *discovery = (struct discovery){.is_on = is_on, .polled_ms = now_ms};
-        links_learn(links, &(struct endpoints){0});
+        links_learn(links, &(struct endpoints){});
     }
 }
 
@@ -86,7 +86,7 @@ static void revisit(struct discovery *discovery, struct links *links, uint64_t n
 void discovery_run(struct discovery *discovery, struct links *links, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < links->given_count; i++) {
-        if (links_awaited_tags(links, i) != NULL) {
+        if (links_awaited_tags(links, i) != nullptr) {
             ask(&links->items[i], now_ms);
         }
     }
@@ -126,8 +126,8 @@ static bool is_loopback(const struct link *link)
 /* A loopback address that another machine reports does not lead to that machine. */
 static bool read_endpoint(struct cs_view text, bool is_local, struct endpoint *out)
 {
-    struct error ignored = {0};
-    *out = (struct endpoint){0};
+    struct error ignored = {};
+    *out = (struct endpoint){};
     if (text.bytes == 0 || text.bytes >= sizeof out->name) {
         return false;
     }
@@ -185,18 +185,18 @@ static void confirm(struct link *link,
         const char *lapse = user_find_lapse(response->detail);
         link->denial = LINK_DENIED;
         link->report.refusal =
-            lapse != NULL ? lapse
+            lapse != nullptr ? lapse
             : link->credential->prefix_bytes > 0
                 ? "the user's name or password is wrong"
                 : "the cluster has users; commands take one with --user NAME[:PASSWORD] "
                   "or in CONSENS_USER";
-    } else if (report == NULL) {
+    } else if (report == nullptr) {
         link->report.refusal = "the node there has not named its cluster";
     } else if (report->process_tag == tags->process ||
                (tags->cluster != 0 &&
                 endpoints_tag_of(report->cluster) == tags->cluster)) {
         link->report.is_confirmed = true;
-        link->last_refusal = NULL;
+        link->last_refusal = nullptr;
     } else {
         link->report.refusal =
             "the node there belongs to another cluster, or to none yet";
@@ -217,10 +217,10 @@ static void note_identity(struct links *links,
         link->denial = LINK_DENIED;
         const char *lapse = user_find_lapse(response->detail);
         link->report.refusal =
-            lapse != NULL ? lapse
-                          : "the node needs a valid token, or a user and a password";
+            lapse != nullptr ? lapse
+                             : "the node needs a valid token, or a user and a password";
     }
-    if (report != NULL && report->cluster != 0) {
+    if (report != nullptr && report->cluster != 0) {
         identity->cluster = report->cluster;
         identity->is_restored = report->is_restored;
         identity->is_ready = report->is_ready;
@@ -235,10 +235,10 @@ static void note_identity(struct links *links,
 static void
 note_heard_members(struct links *links, uint32_t index, struct endpoints_report report)
 {
-    struct endpoints heard = {0};
+    struct endpoints heard = {};
     for (uint32_t i = 0; i < report.member_count; i++) {
         if (report.members[i].is_silent) {
-            report.members[i] = (struct member_ports){0};
+            report.members[i] = (struct member_ports){};
         }
     }
     discovery_list(&report, &links->credential, is_loopback(&links->items[index]),
@@ -252,18 +252,18 @@ bool discovery_receive(struct discovery *discovery,
                        const struct response *response)
 {
     struct link *link = &links->items[index];
-    struct endpoints_report report = {0};
+    struct endpoints_report report = {};
     bool has_report = response->result.status == CS_OK &&
                       endpoints_report_unpack(response->result.value, &report);
-    note_identity(links, link, response, has_report ? &report : NULL);
+    note_identity(links, link, response, has_report ? &report : nullptr);
     bool is_learned = links_is_learned(links, index);
-    struct endpoints members = {0};
+    struct endpoints members = {};
     if (has_report) {
         discovery_list(&report, &links->credential, is_loopback(link), &members);
     }
     if (!is_learned) {
         note_heard_members(links, index,
-                           has_report ? report : (struct endpoints_report){0});
+                           has_report ? report : (struct endpoints_report){});
     }
     if (response->id == IDENTITY_ID) {
         return true;
@@ -273,8 +273,9 @@ bool discovery_receive(struct discovery *discovery,
     link->report.asked_ms = 0;
     link->report.has_responded = true;
     const struct node_tags *tags = links_awaited_tags(links, index);
-    if (tags != NULL) { // nothing is learned, so that a short command looks up no names
-        confirm(link, tags, response, has_report ? &report : NULL);
+    if (tags !=
+        nullptr) { // nothing is learned, so that a short command looks up no names
+        confirm(link, tags, response, has_report ? &report : nullptr);
         return true;
     }
     if (!discovery->is_on || !has_report) {

@@ -28,7 +28,7 @@ static bool parse_one(endpoint_reader *read_one,
                       struct error *out_error)
 {
     struct endpoint *endpoint = &out->items[out->count];
-    struct error reason = {0};
+    struct error reason = {};
     if (bytes >= sizeof endpoint->name) {
         return error_set(out_error, "an endpoint is too long: it has %zu characters",
                          bytes);
@@ -53,14 +53,14 @@ static bool parse_one(endpoint_reader *read_one,
 static bool is_malformed(const char *text, size_t bytes)
 {
     char copy[ENDPOINT_BYTES] = "";
-    struct error ignored = {0};
+    struct error ignored = {};
     uint32_t port = 0;
     if (bytes >= sizeof copy || strncmp(text, "tcp://", 6) != 0) {
         return true;
     }
     memcpy(copy, text, bytes);
     const struct address_parts parts = address_split(copy + 6);
-    return parts.host_bytes == 0 || parts.port == NULL ||
+    return parts.host_bytes == 0 || parts.port == nullptr ||
            !port_parse(parts.port, &port, &ignored);
 }
 
@@ -76,7 +76,7 @@ bool endpoints_parse_with(endpoint_reader *read_one,
                           struct endpoints *out_endpoints,
                           struct error *out_error)
 {
-    *out_endpoints = (struct endpoints){0};
+    *out_endpoints = (struct endpoints){};
     uint32_t named_count = 0;
     text += strspn(text, SEPARATORS);
     while (*text != '\0') {
@@ -117,8 +117,8 @@ static void add(struct lookup *lookup, const struct addrinfo *found)
     char numeric[HOST_ADDRESS_BYTES - 16];
     bool is_ipv6 = found->ai_family == AF_INET6;
     if (host->count == HOST_ADDRESSES_MAX ||
-        getnameinfo(found->ai_addr, found->ai_addrlen, numeric, sizeof numeric, NULL, 0,
-                    NI_NUMERICHOST) != 0) {
+        getnameinfo(found->ai_addr, found->ai_addrlen, numeric, sizeof numeric, nullptr,
+                    0, NI_NUMERICHOST) != 0) {
         return;
     }
     char *address = host->addresses[host->count];
@@ -136,14 +136,14 @@ static void resolve(struct lookup *lookup)
 {
     static const int families[] = {AF_INET, AF_INET6}; // as the nodes prefer them
     const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    struct addrinfo *found = NULL;
-    int code = getaddrinfo(lookup->endpoint.address.name, NULL, &hints, &found);
+    struct addrinfo *found = nullptr;
+    int code = getaddrinfo(lookup->endpoint.address.name, nullptr, &hints, &found);
     if (code != 0) {
         fail_lookup(&lookup->host, gai_strerror(code));
         return;
     }
     for (size_t i = 0; i < sizeof families / sizeof *families; i++) {
-        for (const struct addrinfo *at = found; at != NULL; at = at->ai_next) {
+        for (const struct addrinfo *at = found; at != nullptr; at = at->ai_next) {
             if (at->ai_family == families[i]) {
                 add(lookup, at);
             }
@@ -160,14 +160,14 @@ static void look_up(void *data)
     struct lookup *lookup = data;
     const struct endpoint *endpoint = &lookup->endpoint;
     struct host *host = &lookup->host;
-    *host = (struct host){0};
+    *host = (struct host){};
     if (endpoint->address.name[0] != '\0') {
         resolve(lookup);
     } else {
         address_format("tcp://", &endpoint->address, host->addresses[host->count++],
                        HOST_ADDRESS_BYTES);
     }
-    if (endpoint->locate != NULL && host->count > 0) {
+    if (endpoint->locate != nullptr && host->count > 0) {
         const uint64_t since_ms = clock_now_ms();
         endpoint->locate(endpoint, host);
         host->located_ms += (uint32_t)(clock_now_ms() - since_ms);

@@ -25,7 +25,7 @@ static void begin_child(void)
 
 static void register_fork_handler(void)
 {
-    CHECK(pthread_atfork(NULL, NULL, begin_child) == 0);
+    CHECK(pthread_atfork(nullptr, nullptr, begin_child) == 0);
 }
 
 bool client_is_inherited(const struct consens_client *client)
@@ -40,7 +40,7 @@ struct consens_client *client_alloc(void)
     CHECK(pthread_once(&once, register_fork_handler) == 0);
     client->generation = atomic_load(&generation);
     client->wake_descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    CHECK(pthread_mutex_init(&client->lock, NULL) == 0);
+    CHECK(pthread_mutex_init(&client->lock, nullptr) == 0);
     STAILQ_INIT(&client->submitted);
     TAILQ_INIT(&client->callbacks);
     atomic_init(&client->reference_count, 1);
@@ -102,7 +102,7 @@ static struct outcome *box_outcome(struct outcome *outcome)
 
 static void free_outcome(struct consens_future *future)
 {
-    if (future->outcome != NULL) {
+    if (future->outcome != nullptr) {
         buffer_fini(&future->outcome->bytes);
     }
     if (future->outcome != &future->call.outcome) {
@@ -141,7 +141,7 @@ struct consens_future *future_new_in_child(struct consens_client *client)
         CONSENS_CLOSED, CONSENS_APPLIED_NO,
         "this client belongs to the parent process, so nothing was sent; after "
         "fork() or daemon(), create a new one with consens_client_new()",
-        NULL);
+        nullptr);
     future->outcome = box_outcome(&outcome);
     future->chain_length = running_chain_length; // a retry would recurse without end
     atomic_init(&future->is_done, true);
@@ -210,7 +210,7 @@ static void unlock_and_free(struct consens_future *future)
 /* With the lock held. */
 static void queue_callback(struct consens_future *future)
 {
-    if (future->callback != NULL && !future->is_queued &&
+    if (future->callback != nullptr && !future->is_queued &&
         future->chain_length < CHAIN_LENGTH_MAX) {
         TAILQ_INSERT_TAIL(&future->client->callbacks, future, in_callbacks);
         future->is_queued = true;
@@ -277,7 +277,7 @@ bool future_mark_sent(struct consens_future *future)
 static void exit_if_child(const struct consens_client *client)
 {
     if (client_is_inherited(client)) {
-        pthread_exit(NULL);
+        pthread_exit(nullptr);
     }
 }
 
@@ -311,8 +311,8 @@ static void end_flight(struct consens_future *future)
 /* The broadcast is outside the lock, because a thread that wakes needs it first. */
 static void wake_waiters(struct consens_client *client, struct future_queue *awaited)
 {
-    struct consens_future *future = NULL;
-    struct consens_future *next = NULL;
+    struct consens_future *future = nullptr;
+    struct consens_future *next = nullptr;
     TAILQ_FOREACH(future, awaited, call.links)
     {
         CHECK(pthread_cond_broadcast(&future->changed) == 0);
@@ -328,12 +328,12 @@ static void wake_waiters(struct consens_client *client, struct future_queue *awa
 void futures_publish(struct consens_client *client, struct future_queue *completed)
 {
     struct future_queue awaited = TAILQ_HEAD_INITIALIZER(awaited);
-    struct consens_future *future = NULL;
+    struct consens_future *future = nullptr;
     if (TAILQ_EMPTY(completed)) {
         return;
     }
     client_lock(client);
-    while ((future = TAILQ_FIRST(completed)) != NULL) {
+    while ((future = TAILQ_FIRST(completed)) != nullptr) {
         TAILQ_REMOVE(completed, future, call.links);
         uncount(future); // first, so that a thread that sees it done can send again
         if (future->is_owned && !atomic_load(&future->is_done)) {
@@ -358,7 +358,7 @@ static uint32_t count_due_callbacks(const struct consens_client *client)
 {
     uint32_t count = 0;
     for (const struct consens_future *future = TAILQ_FIRST(&client->callbacks);
-         future != NULL && count < CONSENS_IN_FLIGHT_MAX;
+         future != nullptr && count < CONSENS_IN_FLIGHT_MAX;
          future = TAILQ_NEXT(future, in_callbacks)) {
         count++;
     }
@@ -421,7 +421,7 @@ const struct consens_answer *consens_future_get(consens_future_t *future)
 {
     while (!consens_future_wait(future, WAIT_MAX_MS)) { // a watch may run for longer
         if (is_on_io_thread(future->client)) {
-            return NULL;
+            return nullptr;
         }
     }
     return atomic_load(&future->is_done) ? &future->outcome->answer
@@ -436,7 +436,7 @@ set_callback(struct consens_future *future, consens_callback_t *callback, void *
     client_lock(future->client);
     future->callback = callback;
     future->context = context;
-    if (callback == NULL) {
+    if (callback == nullptr) {
         unqueue_callback(future);
     }
     bool is_done = atomic_load(&future->is_done);
@@ -455,7 +455,7 @@ void consens_future_then(consens_future_t *future,
     bool must_call = client_is_inherited(future->client)
                          ? future->chain_length < CHAIN_LENGTH_MAX
                          : set_callback(future, callback, context);
-    if (must_call && callback != NULL) {
+    if (must_call && callback != nullptr) {
         running_chain_length++;
         callback(future, context);
         running_chain_length--;
@@ -474,7 +474,7 @@ static bool cancel(struct consens_future *future)
         is_in_doubt
             ? "cancelled after sending; the write may or may not have been applied"
             : "cancelled; the request was not applied",
-        NULL);
+        nullptr);
     finish(future, &outcome);
     future->client->has_cancelled = true;
     client_wake(future->client); // the I/O thread drops its call
@@ -494,17 +494,17 @@ bool consens_future_cancel(consens_future_t *future)
 
 void consens_future_destroy(consens_future_t **future_slot)
 {
-    struct consens_future *future = future_slot != NULL ? *future_slot : NULL;
-    if (future == NULL) {
+    struct consens_future *future = future_slot != nullptr ? *future_slot : nullptr;
+    if (future == nullptr) {
         return;
     }
-    *future_slot = NULL;
+    *future_slot = nullptr;
     if (client_is_inherited(future->client)) {
         destroy_in_child(future);
         return;
     }
     client_lock(future->client);
-    future->callback = NULL;
+    future->callback = nullptr;
     (void)cancel(future);
     unqueue_callback(future);
     while (future->is_calling && !is_on_io_thread(future->client)) {

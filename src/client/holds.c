@@ -129,7 +129,7 @@ void holds_take_event(struct consens_future *future, const struct response *resp
     call->position.since = response->revision;
     call->event_tries = call->try_count;
     call->lost_count = 0;
-    struct outcome outcome = outcome_from_reply(response, NULL);
+    struct outcome outcome = outcome_from_reply(response, nullptr);
     const struct consens_event event = {
         .kind = (enum consens_event_kind)response->event,
         .revision = response->revision,

@@ -30,7 +30,7 @@ void link_limit_unread(int messages_max)
 
 static void set_options(void *dealer, const char *address)
 {
-    socket_set(dealer, ZMQ_IPV6, strchr(address, '[') != NULL);
+    socket_set(dealer, ZMQ_IPV6, strchr(address, '[') != nullptr);
     socket_limit_frames(dealer, LINK_RESPONSE_BYTES_MAX + CURVE_FRAME_BYTES);
     socket_set(dealer, ZMQ_LINGER, 0);
     socket_set(dealer, ZMQ_IMMEDIATE, 1);
@@ -49,7 +49,7 @@ static bool open_monitor(struct link *link)
         return false;
     }
     link->monitor = zmq_socket(link->zmq_context, ZMQ_PAIR);
-    if (link->monitor == NULL) {
+    if (link->monitor == nullptr) {
         return false;
     }
     socket_set(link->monitor, ZMQ_LINGER, 0);
@@ -58,19 +58,19 @@ static bool open_monitor(struct link *link)
 
 static void close_sockets(struct link *link)
 {
-    if (link->dealer != NULL) {
-        (void)zmq_socket_monitor(link->dealer, NULL, 0);
+    if (link->dealer != nullptr) {
+        (void)zmq_socket_monitor(link->dealer, nullptr, 0);
         (void)zmq_close(link->dealer);
     }
-    if (link->monitor != NULL) {
+    if (link->monitor != nullptr) {
         (void)zmq_close(link->monitor);
     }
     if (link->channel != nullptr) {
         link->origin->transport->close(link->channel);
     }
     link->channel = nullptr;
-    link->dealer = NULL;
-    link->monitor = NULL;
+    link->dealer = nullptr;
+    link->monitor = nullptr;
 }
 
 /* Always returns false. */
@@ -97,8 +97,9 @@ static bool dial(struct link *link, uint64_t now_ms)
                          "this port is not encrypted, but the endpoints are https://");
     }
     // libzmq does not report when it runs out of file descriptors for the connection.
-    link->dealer = spare_files(LINK_FILES) ? zmq_socket(link->zmq_context, type) : NULL;
-    if (link->dealer == NULL) {
+    link->dealer =
+        spare_files(LINK_FILES) ? zmq_socket(link->zmq_context, type) : nullptr;
+    if (link->dealer == nullptr) {
         return set_error(link, LINK_NOT_DENIED, "too many files are open");
     }
     set_options(link->dealer, link->address);
@@ -196,7 +197,7 @@ struct event {
 static struct event take_event(struct link *link)
 {
     zmq_msg_t message;
-    struct event event = {0};
+    struct event event = {};
     (void)zmq_msg_init(&message);
     bool is_received = zmq_msg_recv(&message, link->monitor, ZMQ_DONTWAIT) >= 0;
     if (is_received && zmq_msg_size(&message) >= sizeof event.kind + sizeof event.value) {
@@ -222,7 +223,7 @@ static bool dial_next(struct link *link, uint64_t now_ms)
     link->key_index++;
     link->keys_tried++;
     link->is_asking = link->keys_tried >= link->credential->key_count;
-    link->greeting = (struct greeting){0};
+    link->greeting = (struct greeting){};
     return dial(link, now_ms);
 }
 

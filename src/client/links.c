@@ -35,14 +35,14 @@ enum {
 static void *open_context(void)
 {
     void *zmq_context = zmq_ctx_new();
-    if (zmq_context == NULL) {
-        return NULL;
+    if (zmq_context == nullptr) {
+        return nullptr;
     }
     // The first socket starts libzmq's threads. Open one now, while the resources are available.
     void *first = zmq_socket(zmq_context, ZMQ_PAIR);
-    if (first == NULL) {
+    if (first == nullptr) {
         (void)zmq_ctx_term(zmq_context);
-        return NULL;
+        return nullptr;
     }
     (void)zmq_close(first);
     return zmq_context;
@@ -52,14 +52,14 @@ static void *open_context(void)
 static void
 set_endpoint(struct links *links, struct host_name *name, const struct endpoint *endpoint)
 {
-    bool is_url = endpoint->locate != NULL;
+    bool is_url = endpoint->locate != nullptr;
     bool is_name = is_url || endpoint->address.name[0] != '\0';
     const uint64_t now_ms = clock_now_ms();
     const uint64_t since_ms = endpoint->probed_ms != 0 ? endpoint->probed_ms : now_ms;
     // With a path, its host and port do not tell the survey which node it is (is_among()).
     const bool may_wait = is_url && name != links->names && !endpoint->has_path;
     *name = (struct host_name){.endpoint = *endpoint,
-                               .task = is_name ? host_new(endpoint) : NULL,
+                               .task = is_name ? host_new(endpoint) : nullptr,
                                .first = name->first,
                                .count = name->count,
                                .must_look_up = is_name,
@@ -94,12 +94,12 @@ bool links_init(struct links *links, const struct endpoints *endpoints)
 {
     links->wake_descriptor = -1;
     links->zmq_context = open_context();
-    if (links->zmq_context == NULL) {
+    if (links->zmq_context == nullptr) {
         return false;
     }
     for (uint32_t i = 0; i < endpoints->count; i++) {
         const struct endpoint *endpoint = &endpoints->items[i];
-        bool is_name = endpoint->locate != NULL || endpoint->address.name[0] != '\0';
+        bool is_name = endpoint->locate != nullptr || endpoint->address.name[0] != '\0';
         (void)add_name(links, is_name ? HOST_ADDRESSES_MAX : 1);
     }
     links->given_name_count = links->name_count;
@@ -198,7 +198,7 @@ static bool has_address(const struct host *host, const char *address)
 static void
 add_address(struct links *links, const struct host_name *name, const char *address)
 {
-    struct link *unused = NULL;
+    struct link *unused = nullptr;
     for (uint32_t i = name->count; i > 0; i--) {
         struct link *link = &links->items[name->first + i - 1];
         if (strcmp(link->address, address) == 0) {
@@ -206,7 +206,7 @@ add_address(struct links *links, const struct host_name *name, const char *addre
         }
         unused = link->address[0] == '\0' ? link : unused;
     }
-    if (unused != NULL) {
+    if (unused != nullptr) {
         (void)snprintf(unused->address, sizeof unused->address, "%s", address);
         unused->error = "";
         unused->failure_count = 0;
@@ -304,11 +304,11 @@ bool links_await_address(struct links *links, struct error *out_error)
         may_work = may_work || links->names[i].is_down;
     }
     const struct endpoint *endpoint = &links->names[0].endpoint;
-    return may_work ||
-           error_set(out_error, "invalid endpoint \"%s\": %s%s", endpoint->name,
-                     links->names[0].error,
-                     endpoint->locate == NULL ? "; check the name or write the IP address"
-                                              : "");
+    return may_work || error_set(out_error, "invalid endpoint \"%s\": %s%s",
+                                 endpoint->name, links->names[0].error,
+                                 endpoint->locate == nullptr
+                                     ? "; check the name or write the IP address"
+                                     : "");
 }
 
 /* ---- learned endpoints ------------------------------------------------------------- */
@@ -332,7 +332,7 @@ static bool vacate(struct links *links, struct host_name *name)
             return false;
         }
     }
-    take_addresses(links, name, &(struct host){0});
+    take_addresses(links, name, &(struct host){});
     task_destroy(&name->task);
     name->is_resolving = false;
     name->error[0] = '\0';
@@ -341,7 +341,7 @@ static bool vacate(struct links *links, struct host_name *name)
 
 static void add_learned(struct links *links, const struct endpoint *endpoint)
 {
-    struct host_name *vacant = NULL;
+    struct host_name *vacant = nullptr;
     for (uint32_t i = links->given_name_count; i < links->name_count; i++) {
         struct host_name *name = &links->names[i];
         if (name->is_former && vacate(links, name)) {
@@ -351,10 +351,10 @@ static void add_learned(struct links *links, const struct endpoint *endpoint)
             return;
         }
     }
-    if (vacant == NULL && links->name_count < links->given_name_count + LEARNED_MAX) {
+    if (vacant == nullptr && links->name_count < links->given_name_count + LEARNED_MAX) {
         vacant = add_name(links, LEARNED_ADDRESSES_MAX);
     }
-    if (vacant != NULL) {
+    if (vacant != nullptr) {
         set_endpoint(links, vacant, endpoint);
     }
 }
@@ -411,7 +411,7 @@ is_among(const struct links *links, uint32_t index, const struct endpoints *memb
         &links->names[endpoint_index_of(links, index)].endpoint;
     struct address client = endpoint->address;
     char text[ADDRESS_NAMED_TEXT_BYTES];
-    client.port += endpoint->locate != NULL ? MEMBERS_CLIENT_STEP : 0;
+    client.port += endpoint->locate != nullptr ? MEMBERS_CLIENT_STEP : 0;
     address_format("tcp://", &client, text, sizeof text);
     return endpoints_has(members, links->items[index].address) ||
            endpoints_has(members, text);
@@ -435,16 +435,16 @@ const struct node_tags *links_awaited_tags(const struct links *links, uint32_t i
     const struct link *link = &links->items[index];
     if (link->state != LINK_READY || link->report.is_confirmed ||
         link_has_transport(link)) {
-        return NULL;
+        return nullptr;
     }
     const struct node_tags *tags = &links->names[endpoint_index_of(links, index)].tags;
-    return tags->process != 0 ? tags : NULL;
+    return tags->process != 0 ? tags : nullptr;
 }
 
 static bool is_usable(const struct links *links, uint32_t index)
 {
     const struct link *link = &links->items[index];
-    return link->state == LINK_READY && links_awaited_tags(links, index) == NULL &&
+    return link->state == LINK_READY && links_awaited_tags(links, index) == nullptr &&
            (!links_is_learned(links, index) ||
             (link->report.is_member && !is_former(links, index)));
 }
@@ -494,7 +494,7 @@ void links_maybe_connect(struct links *links, uint32_t index, uint64_t now_ms)
     if (link->state == LINK_CLOSED && link->address[0] != '\0' &&
         now_ms >= link->due_ms && !is_former(links, index) &&
         !is_needless(links, index)) {
-        link->report = (struct link_report){0};
+        link->report = (struct link_report){};
         link_connect(link, links->zmq_context, now_ms);
     }
 }
@@ -504,7 +504,7 @@ bool links_send_operation(struct link *link, uint32_t operation, uint64_t id)
     const struct request request = {.ticket = id,
                                     .command = {.op.number = operation},
                                     .timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS};
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     client_request_pack(&packed, &request);
     bool is_sent = link_send(link, view_of_buffer(&packed));
     buffer_fini(&packed);
@@ -632,7 +632,7 @@ void links_fail(struct links *links, uint32_t index, uint64_t now_ms)
     link->failure_number = ++links->failure_count;
     struct host_name *name = &links->names[endpoint_index_of(links, index)];
     links_hurry(links, now_ms);
-    name->must_look_up = name->task != NULL;
+    name->must_look_up = name->task != nullptr;
 }
 
 /* Beside a client port, the failure of a transport need not be a denial. */
@@ -714,7 +714,8 @@ static bool is_blocked(const struct links *links, uint32_t index)
     const struct link *link = &links->items[index];
     uint32_t endpoint = endpoint_index_of(links, index);
     return link->error[0] != '\0' && link->denial == LINK_NOT_DENIED &&
-           !link_has_transport(link) && links->names[endpoint].endpoint.locate != NULL &&
+           !link_has_transport(link) &&
+           links->names[endpoint].endpoint.locate != nullptr &&
            links->names[endpoint].error[0] == '\0';
 }
 
@@ -769,8 +770,8 @@ void links_add_errors(const struct links *links, struct error *message)
             separator = "; ";
         } else if (name->is_resolving) {
             error_add(message, "%s%s: %s", separator, endpoint->name,
-                      endpoint->locate != NULL ? "it has not responded"
-                                               : "its host name is being looked up");
+                      endpoint->locate != nullptr ? "it has not responded"
+                                                  : "its host name is being looked up");
             separator = "; ";
         }
     }
@@ -792,7 +793,7 @@ void links_add_errors(const struct links *links, struct error *message)
             separator = "; ";
         }
     }
-    if (links->names[0].endpoint.advice != NULL && links->items[0].error[0] != '\0') {
+    if (links->names[0].endpoint.advice != nullptr && links->items[0].error[0] != '\0') {
         error_add(message, ". %s", links->names[0].endpoint.advice);
     }
 }

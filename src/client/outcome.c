@@ -89,7 +89,7 @@ static const char *keep(uint8_t **at, struct cs_view view)
 
 static const char *keep_if_any(uint8_t **at, struct cs_view view)
 {
-    return view.bytes > 0 ? keep(at, view) : NULL;
+    return view.bytes > 0 ? keep(at, view) : nullptr;
 }
 
 /* ---- items of a list or an event, results of a txn ---- */
@@ -117,7 +117,7 @@ static void **take_array(struct space *space, uint32_t count, size_t element_byt
         pointers[i] = elements + i * element_bytes;
     }
     space->arrays += array_bytes(count, element_bytes);
-    return count > 0 ? pointers : NULL;
+    return count > 0 ? pointers : nullptr;
 }
 
 /* Adds the size of their arrays to *bytes. False: there are not `count` valid items. */
@@ -172,7 +172,7 @@ static struct consens_item keep_item(uint8_t **at, const struct response_item *i
     return (struct consens_item){
         .key = keep(at, item->key),
         .key_bytes = item->key.bytes,
-        .value = item->has_value ? keep(at, item->value) : NULL,
+        .value = item->has_value ? keep(at, item->value) : nullptr,
         .value_bytes = item->value.bytes,
         .is_folder = item->is_prefix,
         .reason = (enum consens_reason)item->reason,
@@ -217,7 +217,7 @@ keep_results(struct space *space, struct cs_view rest, uint32_t count)
             .item_revision = result.item_revision,
             .created_revision = result.created_revision,
             .version = result.version,
-            .value = result.has_value ? keep(&space->texts, result.value) : NULL,
+            .value = result.has_value ? keep(&space->texts, result.value) : nullptr,
             .value_bytes = result.value.bytes,
             .ttl_ms = result.ttl_ms,
             .ttl_left_ms = result.ttl_left_ms,
@@ -287,7 +287,7 @@ void outcome_init_from_reply(struct outcome *outcome,
     const struct key_result *result = &response->result;
     struct consens_answer *answer = &outcome->answer;
     *answer = answer_of(response);
-    outcome->bytes = (struct cs_buffer){0};
+    outcome->bytes = (struct cs_buffer){};
     struct cs_view detail = response->detail;
     struct cs_view name = view_of_text(endpoint);
     size_t text_bytes = response->word.bytes + detail.bytes + response->leader.bytes +
@@ -310,8 +310,9 @@ void outcome_init_from_reply(struct outcome *outcome,
     answer->leader = keep_if_any(at, response->leader);
     answer->durability = keep_if_any(at, response->durability);
     answer->branch = keep_if_any(at, response->branch);
-    answer->value =
-        result->has_value && response->list_count == 0 ? keep(at, result->value) : NULL;
+    answer->value = result->has_value && response->list_count == 0
+                        ? keep(at, result->value)
+                        : nullptr;
     answer->owner = keep_if_any(at, result->owner);
     answer->user = keep_if_any(at, result->user);
     answer->endpoint = keep_if_any(at, name);
@@ -320,7 +321,7 @@ void outcome_init_from_reply(struct outcome *outcome,
 struct outcome outcome_from_reply(const struct response *response, const char *endpoint)
 {
     struct outcome outcome;
-    outcome_init_from_reply(&outcome, response, endpoint, NULL, 0);
+    outcome_init_from_reply(&outcome, response, endpoint, nullptr, 0);
     return outcome;
 }
 
@@ -340,7 +341,7 @@ struct outcome outcome_of(enum consens_code code,
     struct cs_view message = view_of_text(detail);
     struct cs_view name = view_of_text(endpoint);
     uint8_t *at = buffer_extend(&outcome.bytes, message.bytes + name.bytes + 2);
-    CHECK(at != NULL);
+    CHECK(at != nullptr);
     outcome.answer.detail = keep(&at, message);
     outcome.answer.endpoint = keep_if_any(&at, name);
     return outcome;
@@ -349,7 +350,7 @@ struct outcome outcome_of(enum consens_code code,
 struct outcome outcome_without_session(const struct consens_answer *refusal,
                                        const char *what)
 {
-    struct error detail = {0};
+    struct error detail = {};
     bool is_no = refusal->applied == CONSENS_APPLIED_NO;
     (void)error_set(&detail, "%s: %s", what,
                     is_no ? refusal->detail : "the outcome of opening it is unknown");
@@ -362,18 +363,18 @@ struct outcome outcome_without_session(const struct consens_answer *refusal,
 
 bool outcome_is_set(const struct outcome *outcome)
 {
-    return outcome->answer.word != NULL;
+    return outcome->answer.word != nullptr;
 }
 
 void outcome_move(struct outcome *to, struct outcome *from)
 {
     outcome_fini(to);
     *to = *from;
-    *from = (struct outcome){0};
+    *from = (struct outcome){};
 }
 
 void outcome_fini(struct outcome *outcome)
 {
     buffer_fini(&outcome->bytes);
-    *outcome = (struct outcome){0};
+    *outcome = (struct outcome){};
 }

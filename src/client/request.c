@@ -66,7 +66,7 @@ struct long_key request_find_long_key(const struct consens_request *request)
 static struct long_key find_unwanted_key(const struct consens_request *request)
 {
     if (request->base.wants_long_keys || request->refusal != CONSENS_OK) {
-        return (struct long_key){0};
+        return (struct long_key){};
     }
     return request_find_long_key(request);
 }
@@ -171,12 +171,12 @@ struct consens_request *request_of(uint32_t operation,
 #define SHAPE_VOID(function, operation)                                                  \
     consens_request_t *function(void)                                                    \
     {                                                                                    \
-        return request_of(operation, NULL, 0, NULL, 0);                                  \
+        return request_of(operation, nullptr, 0, nullptr, 0);                            \
     }
 #define SHAPE_KEY(function, operation)                                                   \
     consens_request_t *function(const void *key, size_t key_bytes)                       \
     {                                                                                    \
-        return request_of(operation, key, key_bytes, NULL, 0);                           \
+        return request_of(operation, key, key_bytes, nullptr, 0);                        \
     }
 #define SHAPE_KEY_VALUE(function, operation)                                             \
     consens_request_t *function(const void *key, size_t key_bytes, const void *value,    \
@@ -187,7 +187,7 @@ struct consens_request *request_of(uint32_t operation,
 #define SHAPE_KEY_AMOUNT(function, operation)                                            \
     consens_request_t *function(const void *key, size_t key_bytes, int64_t amount)       \
     {                                                                                    \
-        consens_request_t *request = request_of(operation, key, key_bytes, NULL, 0);     \
+        consens_request_t *request = request_of(operation, key, key_bytes, nullptr, 0);  \
         request->base.command.op.amount = amount;                                        \
         return request;                                                                  \
     }
@@ -319,13 +319,13 @@ const void *consens_request_key(const consens_request_t *request, size_t *out_by
     size_t bytes = request->base.command.op.key.bytes;
     bool is_wanted = request->base.wants_long_keys || bytes <= CONSENS_KEY_BYTES_MAX;
     *out_bytes = is_wanted ? bytes : 0;
-    return *out_bytes > 0 ? request->base.command.op.key.data : NULL;
+    return *out_bytes > 0 ? request->base.command.op.key.data : nullptr;
 }
 
 const void *consens_request_value(const consens_request_t *request, size_t *out_bytes)
 {
     *out_bytes = request->base.command.op.value.bytes;
-    return *out_bytes > 0 ? request->base.command.op.value.data : NULL;
+    return *out_bytes > 0 ? request->base.command.op.value.data : nullptr;
 }
 
 static void format_bytes(struct cs_buffer *text, const char *before, struct cs_view bytes)
@@ -418,7 +418,7 @@ size_t consens_request_format(const consens_request_t *request,
                               char *out_text,
                               size_t text_bytes)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     text_format(&text, "%s", op_row_of(request_op(request))->word);
     if (op_takes(request_op(request), TAKES_KEY)) {
         format_bytes(&text, " ", request->base.command.op.key);
@@ -484,7 +484,7 @@ void request_init_copy(struct consens_request *copy,
     }
     move_arguments(&copy->base.command.op, storage);
     for (enum request_text index = 0; index < REQUEST_CONDITIONS; index++) {
-        if (request->texts[index].data != NULL) {
+        if (request->texts[index].data != nullptr) {
             own_text(copy, index);
         }
     }
@@ -498,7 +498,7 @@ void request_fini(struct consens_request *request)
 {
     buffer_fini(&request->bytes);
     for (int i = 0; i < REQUEST_TEXTS; i++) {
-        if (request->texts[i].data != NULL) {
+        if (request->texts[i].data != nullptr) {
             buffer_fini(&request->texts[i]);
         }
     }
@@ -507,11 +507,11 @@ void request_fini(struct consens_request *request)
 
 void consens_request_destroy(consens_request_t **request_slot)
 {
-    struct consens_request *request = request_slot != NULL ? *request_slot : NULL;
-    if (request == NULL) {
+    struct consens_request *request = request_slot != nullptr ? *request_slot : nullptr;
+    if (request == nullptr) {
         return;
     }
     request_fini(request);
     free(request);
-    *request_slot = NULL;
+    *request_slot = nullptr;
 }

@@ -47,8 +47,8 @@ static void start_again(struct consens_future *future)
 
 static void leave_cluster(struct calls *calls, const struct link *link)
 {
-    struct consens_future *future = NULL;
-    struct consens_future *next = NULL;
+    struct consens_future *future = nullptr;
+    struct consens_future *next = nullptr;
     bool is_bound = calls->has_result && atomic_load(&calls->client->is_bound);
     TAILQ_FOREACH_SAFE(future, &calls->active, call.links, next)
     {

@@ -64,7 +64,7 @@ static uint64_t ask(const struct link_survey *survey,
 
 static bool is_ipv6(const struct link *link)
 {
-    return strchr(link->address, '[') != NULL;
+    return strchr(link->address, '[') != nullptr;
 }
 
 /* A name's addresses of the other IP version lead to the same nodes, or nowhere. */

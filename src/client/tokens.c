@@ -11,11 +11,11 @@ static_assert((int)CONSENS_TOKEN_BYTES == (int)TOKEN_TEXT_BYTES, "client.h");
 
 void consens_token_new(consens_client_t *client, char out_token[CONSENS_TOKEN_BYTES])
 {
-    struct token token = {0};
+    struct token token = {};
     for (size_t i = 0; i < sizeof token.secret; i += sizeof(uint64_t)) {
         store_u64(token.secret + i, entropy_draw_u64());
     }
-    if (client != NULL) {
+    if (client != nullptr) {
         client_copy_server_key(client, token.server_key);
     }
     token_format(&token, out_token);
@@ -25,7 +25,7 @@ void consens_token_new(consens_client_t *client, char out_token[CONSENS_TOKEN_BY
 static void store(struct consens_request *request, const struct user *user)
 {
     struct operation *operation = &request->base.command.op;
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     buffer_append(&bytes, operation->key.data, operation->key.bytes);
     user_pack_change(&bytes, user);
     buffer_fini(&request->bytes);
@@ -40,7 +40,7 @@ static bool load(struct consens_request *request, struct user *out_user)
 {
     const struct operation *operation = &request->base.command.op;
     struct error error = {"only token_add and token_set take the terms of a token"};
-    *out_user = (struct user){0};
+    *out_user = (struct user){};
     bool is_loaded =
         op_changes_users(operation->number) && op_takes(operation->number, TAKES_VALUE) &&
         (operation->value.bytes == 0 || user_unpack_request(operation, out_user, &error));
@@ -55,10 +55,11 @@ consens_request_t *consens_request_token_add(const void *name,
                                              const char *token,
                                              unsigned flags)
 {
-    struct consens_request *request = request_of(OP_TOKEN_ADD, name, name_bytes, NULL, 0);
+    struct consens_request *request =
+        request_of(OP_TOKEN_ADD, name, name_bytes, nullptr, 0);
     struct token parsed;
     struct error error;
-    if (!token_parse_declared(view_of_text(token != NULL ? token : ""), &parsed,
+    if (!token_parse_declared(view_of_text(token != nullptr ? token : ""), &parsed,
                               &error)) {
         request_refuse(request, CONSENS_MALFORMED, error.text);
         return request;

@@ -141,7 +141,7 @@ void tries_remove(struct tries *tries, const struct client_call *call)
     if (index < tries->session_count) {
         session_release(&tries->sessions[index], call->session, call->sequence);
     }
-    tries->slots[call->slot] = NULL;
+    tries->slots[call->slot] = nullptr;
     tries->free_slots[tries->free_count++] = call->slot;
 }
 
@@ -154,9 +154,9 @@ uint64_t tries_id(const struct client_call *call)
 struct consens_future *tries_find(const struct tries *tries, uint64_t id)
 {
     uint64_t slot = id & SLOT_MASK;
-    struct consens_future *future = slot < TRIES_SLOTS ? tries->slots[slot] : NULL;
-    bool is_it = future != NULL && future->call.number == id >> (TRY_BITS + SLOT_BITS);
-    return is_it ? future : NULL;
+    struct consens_future *future = slot < TRIES_SLOTS ? tries->slots[slot] : nullptr;
+    bool is_it = future != nullptr && future->call.number == id >> (TRY_BITS + SLOT_BITS);
+    return is_it ? future : nullptr;
 }
 
 enum {

@@ -62,7 +62,7 @@ static bool bracketed_read(const char *text,
             out_error, "its host [%.*s] is not an IPv6 address; only those have brackets",
             shown, host);
     }
-    if (IN6_IS_ADDR_LINKLOCAL(&out_address->ip) || memchr(host, '%', bytes) != NULL) {
+    if (IN6_IS_ADDR_LINKLOCAL(&out_address->ip) || memchr(host, '%', bytes) != nullptr) {
         return error_set(out_error,
                          "link-local addresses (fe80::/10) and zones (%%eth0) are not "
                          "supported; use a global or unique local address (fd00::/8)");
@@ -83,7 +83,7 @@ static bool bracketed_read(const char *text,
 // The text has several colons. The last one may or may not begin a port.
 static bool refuse_unbracketed(const char *text, struct error *out_error)
 {
-    struct in6_addr ip = {0};
+    struct in6_addr ip = {};
     const char *colon = strrchr(text, ':');
     (void)error_set(out_error, "an IPv6 address needs brackets, as in ");
     if (ipv6_parse(text, (size_t)(colon - text), &ip)) {
@@ -100,7 +100,7 @@ static bool
 host_read(const char *host, struct address *out_address, struct error *out_error)
 {
     static const char LETTERS[] = TEXT_ALPHANUMERIC "._-";
-    struct in_addr numeric = {0};
+    struct in_addr numeric = {};
     if (strcasecmp(host, "localhost") == 0) {
         *out_address = address_of_ipv4(INADDR_LOOPBACK, out_address->port);
         return true;
@@ -114,7 +114,7 @@ host_read(const char *host, struct address *out_address, struct error *out_error
         return true;
     }
     const char *scheme_end = strstr(host, "://");
-    if (scheme_end != NULL) {
+    if (scheme_end != nullptr) {
         return error_set(out_error, "%.*s:// is not allowed here",
                          (int)(scheme_end - host), host);
     }
@@ -140,27 +140,27 @@ static bool plain_read(const char *text,
                        struct error *out_error)
 {
     const char *colon = strrchr(text, ':');
-    if (strchr(text, '@') != NULL) {
+    if (strchr(text, '@') != nullptr) {
         return error_set(out_error, "an address cannot have a user or a password");
     }
     if (text[0] == '\0' && !needs_port) {
         return error_set(out_error, "it has no host");
     }
-    if (colon == NULL && needs_port) {
+    if (colon == nullptr && needs_port) {
         bool is_number = text[0] != '\0' && text[strspn(text, "0123456789")] == '\0';
         return error_set(out_error, "it has no %s", is_number ? "host" : "port");
     }
-    if (colon != strchr(text, ':') && strstr(text, "://") == NULL) {
+    if (colon != strchr(text, ':') && strstr(text, "://") == nullptr) {
         return refuse_unbracketed(text, out_error);
     }
-    size_t host_bytes = colon != NULL ? (size_t)(colon - text) : strlen(text);
+    size_t host_bytes = colon != nullptr ? (size_t)(colon - text) : strlen(text);
     if (host_bytes == 0 || host_bytes >= ADDRESS_NAME_BYTES) {
         return error_set(out_error, "its host has %zu characters, not 1 to %d",
                          host_bytes, ADDRESS_NAME_BYTES - 1);
     }
     char host[ADDRESS_NAME_BYTES];
     (void)snprintf(host, sizeof host, "%.*s", (int)host_bytes, text);
-    return (colon == NULL || port_parse(colon + 1, &out_address->port, out_error)) &&
+    return (colon == nullptr || port_parse(colon + 1, &out_address->port, out_error)) &&
            host_read(host, out_address, out_error);
 }
 
@@ -205,7 +205,7 @@ bool address_read_host(const char *text,
 struct address_parts address_split(const char *text)
 {
     const char *colon = strrchr(text, ':');
-    if (colon == NULL || strchr(colon, ']') != NULL) {
+    if (colon == nullptr || strchr(colon, ']') != nullptr) {
         return (struct address_parts){.host_bytes = (int)strlen(text)};
     }
     return (struct address_parts){.host_bytes = (int)(colon - text), .port = colon + 1};
@@ -214,7 +214,7 @@ struct address_parts address_split(const char *text)
 /* Only for a text that has been validated, as in the settings: a failure is a bug, and aborts. */
 struct address address_of_text(const char *prefix, const char *text)
 {
-    struct address address = {0};
+    struct address address = {};
     struct error unused;
     CHECK(address_read(prefix, text, &address, &unused));
     return address;
@@ -223,7 +223,7 @@ struct address address_of_text(const char *prefix, const char *text)
 // Discovery and rejoining need this, because other machines cannot reach such an address.
 bool address_text_is_loopback(const char *prefix, const char *text)
 {
-    struct address address = {0};
+    struct address address = {};
     struct error unused;
     return address_read(prefix, text, &address, &unused) && address_is_loopback(&address);
 }
@@ -302,11 +302,11 @@ socklen_t address_to_socket(const struct address *address, struct sockaddr_stora
 struct address address_of_socket(const struct sockaddr *from)
 {
     if (from->sa_family == AF_INET) {
-        struct sockaddr_in ipv4 = {0};
+        struct sockaddr_in ipv4 = {};
         memcpy(&ipv4, from, sizeof ipv4);
         return address_of_ipv4(ntohl(ipv4.sin_addr.s_addr), ntohs(ipv4.sin_port));
     }
-    struct sockaddr_in6 ipv6 = {0};
+    struct sockaddr_in6 ipv6 = {};
     memcpy(&ipv6, from, sizeof ipv6);
     return (struct address){.ip = ipv6.sin6_addr, .port = ntohs(ipv6.sin6_port)};
 }
@@ -330,7 +330,7 @@ bool port_parse(const char *text, uint32_t *out_port, struct error *out_error)
 static void
 add_family(const struct addrinfo *found, bool is_ipv6, struct address_list *list)
 {
-    for (const struct addrinfo *at = found; at != NULL; at = at->ai_next) {
+    for (const struct addrinfo *at = found; at != nullptr; at = at->ai_next) {
         const struct address next = address_of_socket(at->ai_addr);
         if (!IN6_IS_ADDR_LINKLOCAL(&next.ip) && !IN6_IS_ADDR_MULTICAST(&next.ip) &&
             address_is_ipv6(&next) == is_ipv6 && list->count < ADDRESS_LIST_MAX) {
@@ -343,16 +343,16 @@ add_family(const struct addrinfo *found, bool is_ipv6, struct address_list *list
 static const char *ask(int family, const struct address *named, struct address_list *out)
 {
     const struct addrinfo hints = {.ai_family = family, .ai_socktype = SOCK_STREAM};
-    struct addrinfo *found = NULL;
+    struct addrinfo *found = nullptr;
     out->count = 0;
-    int code = getaddrinfo(named->name, NULL, &hints, &found);
+    int code = getaddrinfo(named->name, nullptr, &hints, &found);
     if (code != 0) {
         return gai_strerror(code);
     }
     add_family(found, named->prefers_ipv6, out);
     add_family(found, !named->prefers_ipv6, out);
     freeaddrinfo(found);
-    return out->count > 0 ? NULL : "it has only link-local or multicast addresses";
+    return out->count > 0 ? nullptr : "it has only link-local or multicast addresses";
 }
 
 /*
@@ -365,11 +365,11 @@ bool address_look_up_all(const struct address *address,
 {
     *out = (struct address_list){.count = 1, .ips = {address->ip}};
     if (address->name[0] == '\0' ||
-        ask(address->prefers_ipv6 ? AF_INET6 : AF_INET, address, out) == NULL) {
+        ask(address->prefers_ipv6 ? AF_INET6 : AF_INET, address, out) == nullptr) {
         return true;
     }
     const char *reason = ask(AF_UNSPEC, address, out);
-    return reason == NULL ||
+    return reason == nullptr ||
            error_set(
                out_error,
                "its host name %.64s cannot be looked up (%s); try again if the name "

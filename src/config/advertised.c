@@ -19,7 +19,7 @@ static const char *take_scheme(struct cs_view *text)
 static bool is_localhost(const char *host)
 {
     const char *dot = strrchr(host, '.');
-    return strcasecmp(dot != NULL ? dot + 1 : host, "localhost") == 0;
+    return strcasecmp(dot != nullptr ? dot + 1 : host, "localhost") == 0;
 }
 
 bool advertised_read(struct cs_view text, struct advertised *out, struct error *out_error)
@@ -31,14 +31,14 @@ bool advertised_read(struct cs_view text, struct advertised *out, struct error *
         text.bytes--;
     }
     if (text.bytes == 0 || text.bytes >= sizeof written ||
-        memchr(text.data, '\0', text.bytes) != NULL) {
+        memchr(text.data, '\0', text.bytes) != nullptr) {
         return error_set(out_error, "it has no host, or one that is too long");
     }
     memcpy(written, text.data, text.bytes);
-    if (strchr(written, ',') != NULL) {
+    if (strchr(written, ',') != nullptr) {
         return error_set(out_error, "it must be one address");
     }
-    if (strchr(written, '/') != NULL && strstr(written, "://") == NULL) {
+    if (strchr(written, '/') != nullptr && strstr(written, "://") == nullptr) {
         return error_set(out_error, "it has a path");
     }
     if (strspn(written, "0123456789") == text.bytes) {

@@ -43,7 +43,7 @@ static FILE *open_in(const char *directory, const char *name)
 {
     char path[PATH_BYTES];
     bool fits = snprintf(path, sizeof path, "%s/%s", directory, name) < (int)sizeof path;
-    return fits ? fopen(path, "re") : NULL;
+    return fits ? fopen(path, "re") : nullptr;
 }
 
 /* The number after the label at the start of a line. UINT64_MAX: there is none, or it is "max". */
@@ -53,12 +53,12 @@ static uint64_t read_number(const char *directory, const struct limit *limit)
     uint64_t number = 0;
     size_t label_bytes = strlen(limit->label);
     FILE *file = open_in(directory, limit->file);
-    if (file == NULL) {
+    if (file == nullptr) {
         return UINT64_MAX;
     }
-    while (number == 0 && fgets(line, sizeof line, file) != NULL) {
+    while (number == 0 && fgets(line, sizeof line, file) != nullptr) {
         if (strncmp(line, limit->label, label_bytes) == 0) {
-            number = strtoull(line + label_bytes, NULL, 10);
+            number = strtoull(line + label_bytes, nullptr, 10);
         }
     }
     (void)fclose(file);
@@ -106,7 +106,7 @@ static uint64_t climb(const struct controller *controller,
         return least;
     }
     char *below = path + strlen(root) + strlen(top);
-    for (char *slash = NULL; (slash = strrchr(below, '/')) != NULL;) {
+    for (char *slash = nullptr; (slash = strrchr(below, '/')) != nullptr;) {
         *slash = '\0';
         least = smaller(least, controller->read_limit(path));
     }
@@ -117,7 +117,7 @@ static uint64_t climb(const struct controller *controller,
 static bool has_controller(const char *controllers, const char *name)
 {
     size_t bytes = strlen(name);
-    for (const char *at = controllers; at != NULL; at = strchr(at, ',')) {
+    for (const char *at = controllers; at != nullptr; at = strchr(at, ',')) {
         at += *at == ',';
         if (strncmp(at, name, bytes) == 0 && (at[bytes] == ',' || at[bytes] == '\0')) {
             return true;
@@ -140,11 +140,11 @@ static uint64_t climb_mounts(const struct controller *controller,
     char top[LINE_BYTES];
     uint64_t least = UINT64_MAX;
     FILE *file = open_in(root, "proc/self/mountinfo");
-    if (file == NULL) {
+    if (file == nullptr) {
         return least;
     }
-    while (fgets(line, sizeof line, file) != NULL) {
-        if (strstr(line, wanted_type) == NULL ||
+    while (fgets(line, sizeof line, file) != nullptr) {
+        if (strstr(line, wanted_type) == nullptr ||
             sscanf(line, "%*s %*s %*s %4095s %4095s", subtree, top) != 2) {
             continue;
         }
@@ -166,8 +166,8 @@ static uint64_t
 find_limit(const struct controller *controller, const char *root, char *line)
 {
     char *controllers = strchr(line, ':');
-    char *group = controllers != NULL ? strchr(controllers + 1, ':') : NULL;
-    if (group == NULL) {
+    char *group = controllers != nullptr ? strchr(controllers + 1, ':') : nullptr;
+    if (group == nullptr) {
         return UINT64_MAX;
     }
     *group++ = '\0';
@@ -190,10 +190,10 @@ static uint64_t find_smallest(const struct controller *controller, const char *r
     char line[LINE_BYTES];
     uint64_t least = UINT64_MAX;
     FILE *file = open_in(root, "proc/self/cgroup");
-    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
+    while (file != nullptr && fgets(line, sizeof line, file) != nullptr) {
         least = smaller(least, find_limit(controller, root, line));
     }
-    if (file != NULL) {
+    if (file != nullptr) {
         (void)fclose(file);
     }
     return least;

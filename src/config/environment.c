@@ -16,7 +16,7 @@ static const char *clean(const char *raw, char out_text[ENVIRONMENT_TEXT_BYTES])
 {
     struct cs_view text = unquote(text_trim_whitespace(view_of_text(raw)));
     if (text.bytes == 0) {
-        return NULL;
+        return nullptr;
     }
     if (text.bytes >= ENVIRONMENT_TEXT_BYTES) {
         return raw;
@@ -35,12 +35,12 @@ const char *environment_read(const char *name, char out_text[ENVIRONMENT_TEXT_BY
 static const char *find_raw(char *const *variables, const char *name)
 {
     size_t bytes = strlen(name);
-    for (; variables != NULL && *variables != NULL; variables++) {
+    for (; variables != nullptr && *variables != nullptr; variables++) {
         if (strncmp(*variables, name, bytes) == 0 && (*variables)[bytes] == '=') {
             return *variables + bytes + 1;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const char *environment_find(char *const *variables,
@@ -57,7 +57,7 @@ bool environment_check_filled(char *const *variables,
 {
     char text[ENVIRONMENT_TEXT_BYTES];
     const char *raw = find_raw(variables, name);
-    return raw == NULL || clean(raw, text) != NULL ||
+    return raw == nullptr || clean(raw, text) != nullptr ||
            error_set(out_error, "%s is set but empty; give it a value, or unset it to %s",
                      name, otherwise);
 }

@@ -151,7 +151,7 @@ static void add_host(struct settings *settings, struct cs_view host)
     char *hosts = settings->own_hosts;
     size_t used = strlen(hosts);
     struct cs_view rest = view_of(hosts, used);
-    struct cs_view known = {0};
+    struct cs_view known = {};
     while (text_take_part(&rest, ' ', &known)) {
         if (view_compare(known, host) == 0) {
             return;
@@ -165,7 +165,7 @@ static void add_host(struct settings *settings, struct cs_view host)
 
 static void add_host_of(struct settings *settings, const char *prefix, const char *text)
 {
-    struct address address = {0};
+    struct address address = {};
     struct error unused;
     if (address_read(prefix, text, &address, &unused) && !address_is_any(&address)) {
         const char *host = text + strlen(prefix);
@@ -202,14 +202,14 @@ void machine_add_host(struct settings *settings, const struct address *address)
  */
 void machine_add_interfaces(struct settings *settings)
 {
-    struct ifaddrs *all = NULL;
+    struct ifaddrs *all = nullptr;
     uint32_t count = 0;
     if (getifaddrs(&all) != 0) {
         return;
     }
-    for (struct ifaddrs *at = all; at != NULL && count < ADDRESS_LIST_MAX;
+    for (struct ifaddrs *at = all; at != nullptr && count < ADDRESS_LIST_MAX;
          at = at->ifa_next) {
-        int family = at->ifa_addr != NULL ? at->ifa_addr->sa_family : AF_UNSPEC;
+        int family = at->ifa_addr != nullptr ? at->ifa_addr->sa_family : AF_UNSPEC;
         if (family == AF_INET || family == AF_INET6) {
             struct address address = address_of_socket(at->ifa_addr);
             address.port = 1; // only the host counts, but 0 is invalid
@@ -234,7 +234,7 @@ void machine_add_hosts(struct settings *settings, const struct settings_node *ow
                                  "localhost 127.0.0.1 [::1]"};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         struct cs_view rest = view_of(lists[i], strlen(lists[i]));
-        struct cs_view host = {0};
+        struct cs_view host = {};
         while (text_take_part(&rest, ' ', &host)) {
             add_host(settings, host);
         }

@@ -94,7 +94,7 @@ static bool add_member(const char *label,
                        struct settings *settings,
                        struct error *out_error)
 {
-    struct settings_node node = {0};
+    struct settings_node node = {};
     uint32_t index = 0;
     address_format("", address, node.name, sizeof node.name);
     if (find_node(settings, node.name, &index)) {
@@ -130,9 +130,9 @@ static size_t take_url(const char *text, char out_url[URL_BYTES])
 static struct address choose_loopback(const char *cluster, uint32_t port)
 {
     char url[URL_BYTES] = "";
-    struct address first = {0};
-    struct error ignored = {0}; // add_members() reports it
-    if (cluster != NULL) {
+    struct address first = {};
+    struct error ignored = {}; // add_members() reports it
+    if (cluster != nullptr) {
         (void)take_url(cluster + strspn(cluster, SPACES), url);
     }
     if (address_read(URL_PREFIX, url, &first, &ignored) && address_is_ipv6(&first)) {
@@ -146,8 +146,8 @@ static bool own_node(const struct settings_source *source,
                      struct error *out_error)
 {
     struct address own = choose_loopback(source->cluster, MEMBERS_PORT_PRESET);
-    struct error why = {0};
-    if (source->port != NULL && !port_parse(source->port, &own.port, &why)) {
+    struct error why = {};
+    if (source->port != nullptr && !port_parse(source->port, &own.port, &why)) {
         return error_set(out_error, "PORT=%.64s is invalid: %.200s", source->port,
                          why.text);
     }
@@ -159,7 +159,7 @@ static bool url_parse(const char *url,
                       struct settings *settings,
                       struct error *out_error)
 {
-    struct error why = {0};
+    struct error why = {};
     if (!address_parse(URL_PREFIX, url, out_address, &why)) {
         settings->is_name_unknown = out_address->name[0] != '\0';
         return error_set(
@@ -191,7 +191,7 @@ static bool
 add_members(const char *cluster, struct settings *settings, struct error *out_error)
 {
     const char *at = cluster;
-    while (at != NULL) {
+    while (at != nullptr) {
         at += strspn(at, SPACES);
         char url[URL_BYTES] = "";
         size_t url_bytes = take_url(at, url);
@@ -203,9 +203,9 @@ add_members(const char *cluster, struct settings *settings, struct error *out_er
             return error_set(out_error,
                              "CLUSTER: separate the members by commas, not by spaces");
         }
-        at = *at == ',' ? at + 1 : NULL;
+        at = *at == ',' ? at + 1 : nullptr;
 
-        struct address address = {0};
+        struct address address = {};
         if (!url_parse(url, &address, settings, out_error) ||
             !add_member("CLUSTER", &address, settings, out_error)) {
             return false;
@@ -237,14 +237,14 @@ static void label_node(const struct settings_source *source,
                        char *out_label,
                        size_t label_bytes)
 {
-    struct error origin = {0};
+    struct error origin = {};
     if (node->line != 0) {
         (void)error_set(&origin, "%s:%u", source->file, node->line);
-    } else if (source->nodes != NULL || source->http != NULL) {
+    } else if (source->nodes != nullptr || source->http != nullptr) {
         (void)error_set(&origin, "%s",
-                        source->nodes != NULL ? "CONSENS_NODES" : "--http");
-    } else if (source->etcd != NULL || !variables_list_of_node(source, &origin)) {
-        (void)error_set(&origin, "%s", source->etcd != NULL ? "--etcd" : "CLUSTER");
+                        source->nodes != nullptr ? "CONSENS_NODES" : "--http");
+    } else if (source->etcd != nullptr || !variables_list_of_node(source, &origin)) {
+        (void)error_set(&origin, "%s", source->etcd != nullptr ? "--etcd" : "CLUSTER");
     }
     (void)snprintf(out_label, label_bytes, "%.180s: node %s", origin.text, node->name);
 }
@@ -281,8 +281,8 @@ static bool check_ports(const char *label,
     if (!address_is_loopback(&earlier_peer) || !address_is_loopback(&later_peer)) {
         return true;
     }
-    struct listening earlier_all[LISTENERS_MAX] = {0};
-    struct listening later_all[LISTENERS_MAX] = {0};
+    struct listening earlier_all[LISTENERS_MAX] = {};
+    struct listening later_all[LISTENERS_MAX] = {};
     size_t earlier_count = read_listeners(earlier, earlier_all);
     size_t later_count = read_listeners(later, later_all);
     for (size_t i = 0; i < later_count; i++) {
@@ -358,7 +358,7 @@ static bool check_node(const char *label,
                        const struct settings_node *node,
                        struct error *out_error)
 {
-    struct listening all[LISTENERS_MAX] = {0};
+    struct listening all[LISTENERS_MAX] = {};
     size_t count = read_listeners(node, all);
     bool may_be_reached = settings->is_insecure || settings->secret[0] != '\0';
     for (size_t i = 0; i < count && !may_be_reached; i++) {
@@ -402,16 +402,16 @@ static bool choose_index(const struct settings_source *source,
     machine_read_name(machine_name);
     settings->node_index = 0;
     settings->has_own_node = true;
-    if (source->node != NULL &&
+    if (source->node != nullptr &&
         find_node(settings, source->node, &settings->node_index)) {
         return true;
     }
-    if (source->is_any_node && (source->node == NULL || source->is_client)) {
+    if (source->is_any_node && (source->node == nullptr || source->is_client)) {
         settings->has_own_node =
             settings->node_count == 1 || machine_find_named_node(settings, machine_name);
         return true;
     }
-    if (source->node == NULL) {
+    if (source->node == nullptr) {
         if (settings->node_count == 1 || machine_find_node(settings, machine_name)) {
             return true;
         }
@@ -427,16 +427,16 @@ static bool choose_index(const struct settings_source *source,
         }
         return false;
     }
-    const char *names[SETTINGS_NODES_MAX] = {0};
+    const char *names[SETTINGS_NODES_MAX] = {};
     for (uint32_t i = 0; i < settings->node_count; i++) {
         names[i] = settings->nodes[i].name;
     }
     const char *nearest = name_find_nearest(source->node, names, settings->node_count);
     (void)error_set(out_error, "%s has no node \"%.64s\"", source->file, source->node);
-    if (nearest != NULL) {
+    if (nearest != nullptr) {
         error_add(out_error, "; did you mean \"%s\"?", nearest);
     }
-    error_add(out_error, "%s known nodes: ", nearest != NULL ? "" : ";");
+    error_add(out_error, "%s known nodes: ", nearest != nullptr ? "" : ";");
     list_names(settings, out_error);
     return false;
 }
@@ -467,7 +467,7 @@ static bool look_up_node(const char *label,
             continue;
         }
         struct address address = address_of_text(endpoints[i].prefix, endpoints[i].text);
-        struct error why = {0};
+        struct error why = {};
         address.prefers_ipv6 = is_ipv6_only && is_advertised;
         if (!address_look_up(&address, &why)) {
             if (is_advertised) {
@@ -494,7 +494,7 @@ static bool check_known_names(const struct settings_source *source,
     char label[URL_BYTES] = "";
     for (uint32_t i = 0; i < settings->node_count; i++) {
         struct settings_node node = settings->nodes[i];
-        struct error unknown = {0};
+        struct error unknown = {};
         label_node(source, &node, label, sizeof label);
         if (look_up_node(label, settings, &node, &unknown) &&
             !check_node(label, settings, &node, out_error)) {
@@ -539,13 +539,13 @@ bool members_from_environment(const struct settings_source *source,
                               struct settings *settings,
                               struct error *out_error)
 {
-    if (source->node != NULL && source->file != NULL && !source->is_client) {
+    if (source->node != nullptr && source->file != nullptr && !source->is_client) {
         return error_set(out_error,
                          "--node %.64s (or CONSENS_NODE), but %s %s; add the nodes to it",
                          source->node, source->file,
                          settings->is_file_blank ? "is empty" : "names no nodes");
     }
-    if (source->node != NULL && !source->is_client) {
+    if (source->node != nullptr && !source->is_client) {
         return error_set(
             out_error,
             "--node %.64s (or CONSENS_NODE) needs a configuration file that names the "
@@ -556,7 +556,8 @@ bool members_from_environment(const struct settings_source *source,
         error_add(out_error, ". For tests, \"consens dev 1 --port 0\" finds free ports");
         return false;
     }
-    if (source->cluster != NULL && !add_members(source->cluster, settings, out_error)) {
+    if (source->cluster != nullptr &&
+        !add_members(source->cluster, settings, out_error)) {
         return false;
     }
     sort_nodes(settings);
@@ -582,7 +583,7 @@ bool members_from_file(const struct settings_source *source,
             return false;
         }
     }
-    if (source->nodes != NULL) {
+    if (source->nodes != nullptr) {
         return check_own(source, settings, out_error);
     }
     if (!check_pairs(source, settings, out_error) ||
@@ -591,7 +592,7 @@ bool members_from_file(const struct settings_source *source,
                               out_error)) {
         return false;
     }
-    struct error names = {0};
+    struct error names = {};
     bool is_good = check_own(source, settings, out_error);
     if (!is_good && written[settings->node_index].line != 0 &&
         variables_list_of_node(source, &names)) {

@@ -41,7 +41,7 @@ size_t name_distance(const char *left, const char *right)
         return NAMES_BYTES_MAX;
     }
 
-    size_t rows[3][ROW_CELLS] = {0}; // row i is in rows[i % 3]
+    size_t rows[3][ROW_CELLS] = {}; // row i is in rows[i % 3]
     for (size_t column = 0; column <= right_bytes; column++) {
         rows[0][column] = column;
     }
@@ -53,7 +53,7 @@ size_t name_distance(const char *left, const char *right)
 
 const char *name_find_nearest(const char *given, const char *const *names, size_t count)
 {
-    const char *nearest = NULL;
+    const char *nearest = nullptr;
     size_t nearest_distance =
         (strlen(given) + 2) / 3 + 1; // the smallest distance that is too far
     for (size_t i = 0; i < count; i++) {

@@ -41,7 +41,7 @@ static void normalize(char *host)
 
 static bool read_host(const char *text, struct address *out_host, struct error *out_error)
 {
-    if (strstr(text, "://") != NULL) {
+    if (strstr(text, "://") != nullptr) {
         return error_set(out_error, "it is a URL");
     }
     if (!address_read_host(text, 0, out_host, out_error)) {
@@ -63,10 +63,10 @@ take_name(const char *text, size_t bytes, struct entry *entry, struct error *out
 static bool read_entry(const char *text, struct entry *out, struct error *out_error)
 {
     const char *equals = strchr(text, '=');
-    if (!read_host(equals != NULL ? equals + 1 : text, &out->host, out_error)) {
+    if (!read_host(equals != nullptr ? equals + 1 : text, &out->host, out_error)) {
         return false;
     }
-    if (equals != NULL) {
+    if (equals != nullptr) {
         return take_name(text, (size_t)(equals - text), out, out_error);
     }
     if (out->host.name[0] == '\0') {
@@ -77,8 +77,8 @@ static bool read_entry(const char *text, struct entry *out, struct error *out_er
 
 static bool add_entry(const char *text, struct list *list, struct error *out_error)
 {
-    struct entry entry = {0};
-    struct error why = {0};
+    struct entry entry = {};
+    struct error why = {};
     char shown[TEXT_SHOWN_BYTES];
     text_show(view_of_text(text), shown);
     if (!read_entry(text, &entry, &why)) {
@@ -235,13 +235,13 @@ static bool choose_own(const struct settings_source *source,
 {
     char own[SETTINGS_TEXT_BYTES];
     machine_read_name(own);
-    if (source->node != NULL) {
+    if (source->node != nullptr) {
         (void)snprintf(own, sizeof own, "%s", source->node);
     }
     normalize(own);
-    uint32_t count = find_own(list, own, source->node != NULL ? CLUE_ADDRESS : CLUES,
+    uint32_t count = find_own(list, own, source->node != nullptr ? CLUE_ADDRESS : CLUES,
                               &settings->node_index);
-    bool is_job = count == 0 && source->is_offline && source->node == NULL &&
+    bool is_job = count == 0 && source->is_offline && source->node == nullptr &&
                   !has_directory(settings, own);
     if (is_job) {
         count = find_by_directory(list, settings, &settings->node_index);
@@ -251,7 +251,7 @@ static bool choose_own(const struct settings_source *source,
         return true;
     }
     bool is_inside = count == 0 && source->is_client && has_directory(settings, own);
-    if (source->is_any_node && (source->node == NULL || source->is_client) &&
+    if (source->is_any_node && (source->node == nullptr || source->is_client) &&
         !is_inside) {
         settings->has_own_node = false;
         return true;
@@ -325,8 +325,8 @@ bool members_add_listed(const struct settings_source *source,
                         struct settings *settings,
                         struct error *out_error)
 {
-    struct list list = {0};
-    struct settings_node given = {0};
+    struct list list = {};
+    struct settings_node given = {};
     if (!read_list(source->nodes, &list, out_error) ||
         !variables_apply_to_node(source, &given, out_error) ||
         !choose_own(source, &list, settings, out_error)) {

@@ -11,16 +11,16 @@ enum { PATH_BYTES = 256, DECIMAL = 10 };
 static char *read_line(const char *directory, const char *name)
 {
     char path[PATH_BYTES] = "";
-    char *line = NULL;
+    char *line = nullptr;
     size_t line_bytes = 0;
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
     FILE *stream = fopen(path, "re");
-    if (stream == NULL) {
-        return NULL;
+    if (stream == nullptr) {
+        return nullptr;
     }
     if (getline(&line, &line_bytes, stream) < 0) {
         free(line);
-        line = NULL;
+        line = nullptr;
     }
     (void)fclose(stream);
     return line;
@@ -30,12 +30,12 @@ static bool
 read_range(const char *directory, unsigned long *out_first, unsigned long *out_last)
 {
     char *line = read_line(directory, "ip_local_port_range");
-    if (line == NULL) {
+    if (line == nullptr) {
         return false;
     }
-    char *end = NULL;
+    char *end = nullptr;
     *out_first = strtoul(line, &end, DECIMAL);
-    *out_last = strtoul(end, NULL, DECIMAL);
+    *out_last = strtoul(end, nullptr, DECIMAL);
     free(line);
     return *out_last != 0;
 }
@@ -43,15 +43,15 @@ read_range(const char *directory, unsigned long *out_first, unsigned long *out_l
 // The list is like "8080,9148-9150"; NULL is an empty one.
 static bool is_reserved(const char *list, unsigned long port)
 {
-    while (list != NULL) {
-        char *end = NULL;
+    while (list != nullptr) {
+        char *end = nullptr;
         unsigned long first = strtoul(list, &end, DECIMAL);
-        unsigned long last = *end == '-' ? strtoul(end + 1, NULL, DECIMAL) : first;
+        unsigned long last = *end == '-' ? strtoul(end + 1, nullptr, DECIMAL) : first;
         if (end != list && port >= first && port <= last) {
             return true;
         }
         list = strchr(end, ',');
-        list = list != NULL ? list + 1 : NULL;
+        list = list != nullptr ? list + 1 : nullptr;
     }
     return false;
 }
@@ -69,13 +69,13 @@ bool outgoing_warn(const char *directory,
     unsigned long last = 0;
     out_warning->text[0] = '\0';
     // `consens dev` holds the ports that it chooses, and checks others before it starts.
-    if (settings->faults != NULL || !read_range(directory, &first, &last)) {
+    if (settings->faults != nullptr || !read_range(directory, &first, &last)) {
         return false;
     }
     char *reserved = read_line(directory, "ip_local_reserved_ports");
     for (size_t i = 0; i < count; i++) {
         const char *digits = address_split(endpoints[i]).port;
-        unsigned long port = digits != NULL ? strtoul(digits, NULL, DECIMAL) : 0;
+        unsigned long port = digits != nullptr ? strtoul(digits, nullptr, DECIMAL) : 0;
         if (port >= first && port <= last && !is_reserved(reserved, port)) {
             error_add(out_warning, "%s port %lu (%s)",
                       out_warning->text[0] == '\0' ? "while this node is stopped, "

@@ -21,24 +21,24 @@ static bool check_flags(const struct settings_source *source,
                         const char *name,
                         struct error *out_error)
 {
-    if (source->cluster != NULL || source->port != NULL) {
+    if (source->cluster != nullptr || source->port != nullptr) {
         return error_set(out_error, "%s cannot be combined with %s; unset that",
-                         source->http != NULL ? "--http" : "CONSENS_HTTP",
-                         source->cluster != NULL ? "CLUSTER" : "PORT");
+                         source->http != nullptr ? "--http" : "CONSENS_HTTP",
+                         source->cluster != nullptr ? "CLUSTER" : "PORT");
     }
     return members_is_name(name) ||
            error_set(out_error, "--node%s: \"%.64s\" " NAME_NOT_OF_NODE,
-                     source->http != NULL ? "" : " (or CONSENS_NODE)", name);
+                     source->http != nullptr ? "" : " (or CONSENS_NODE)", name);
 }
 
 bool members_add_own(const struct settings_source *source,
                      struct settings *settings,
                      struct error *out_error)
 {
-    struct settings_node node = {0};
-    settings->is_name_default = source->node == NULL && settings->is_from_variables;
+    struct settings_node node = {};
+    settings->is_name_default = source->node == nullptr && settings->is_from_variables;
     const char *name = settings->is_name_default ? SETTINGS_NAME_DEFAULT : source->node;
-    if (name == NULL) {
+    if (name == nullptr) {
         return error_set(out_error, "--http needs the node's name; add --node NAME");
     }
     if (!check_flags(source, name, out_error) ||
@@ -77,7 +77,7 @@ void members_format_local(const char *scheme,
                           const char *listener,
                           char out_text[SETTINGS_TEXT_BYTES])
 {
-    struct address address = {0};
+    struct address address = {};
     struct error unused;
     CHECK(address_read("tcp://", listener, &address, &unused) ||
           address_read("", listener, &address, &unused));

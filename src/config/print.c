@@ -59,7 +59,7 @@ static void print_sections(const char *path, const char *path_before, FILE *stre
 {
     size_t at = shared_bytes(path, path_before);
     const char *slash = strchr(path + at, '/');
-    while (slash != NULL) {
+    while (slash != nullptr) {
         int name_bytes = (int)(slash - path - (ptrdiff_t)at);
         (void)fprintf(stream, "%*s%.*s\n", depth_of(path, at) * INDENT_SPACES, "",
                       name_bytes, path + at);

@@ -25,7 +25,7 @@ static const char NODE_SHOWN[] = "cluster/node/NAME";
 // clang-format off
 // Each macro gives a field's offset and its rule. store() copies bytes, so the types must agree.
 #define AT(field, type)   OFFSET_OF(struct settings, field, type)
-#define CAPACITY(field)   (sizeof(((struct settings *)NULL)->field) - 1)
+#define CAPACITY(field)   (sizeof(((struct settings *)nullptr)->field) - 1)
 #define TEXT(field)       AT(field, char *), {VALUE_TEXT, 0, CAPACITY(field), 0}
 #define FLAG(field)       AT(field, bool), {VALUE_BOOL, 0, 1, 0}
 #define COUNT(field, min, max)  AT(field, uint32_t), {VALUE_COUNT, min, max, 0}
@@ -48,9 +48,9 @@ static const struct schema_key KEYS[] = {
     {"cluster/insecure", FLAG(is_insecure), "0"},
     {"cluster/node/*/http", OF_NODE(http, ADDRESS), "127.0.0.1:3000"},
     {"cluster/node/*/http-advertise", OF_NODE(http_advertise, ADVERTISED_URL), ""},
-    {"cluster/node/*/peer", OF_NODE(peer, ENDPOINT), NULL},
-    {"cluster/node/*/peer-advertise", OF_NODE(peer_advertise, ENDPOINT), NULL},
-    {"cluster/node/*/client", OF_NODE(client, ENDPOINT), NULL},
+    {"cluster/node/*/peer", OF_NODE(peer, ENDPOINT), nullptr},
+    {"cluster/node/*/peer-advertise", OF_NODE(peer_advertise, ENDPOINT), nullptr},
+    {"cluster/node/*/client", OF_NODE(client, ENDPOINT), nullptr},
     {"cluster/node/*/client-advertise",
      OF_NODE(client_advertise, ADVERTISED_ENDPOINT), ""},
     {"cluster/node/*/client-secure", OF_NODE(client_secure, ENDPOINT), ""},
@@ -114,7 +114,7 @@ bool schema_is_node_key(const struct schema_key *key)
 void schema_apply_defaults(struct settings *settings)
 {
     for (size_t i = 0; i < KEY_COUNT; i++) {
-        struct error error = {0};
+        struct error error = {};
         bool is_good =
             schema_is_node_key(&KEYS[i]) ||
             schema_apply_text(KEYS[i].path, KEYS[i].preset, "", settings, &error);
@@ -125,7 +125,7 @@ void schema_apply_defaults(struct settings *settings)
 static void
 join_path(const struct zpl *zpl, uint32_t index, bool is_pattern, char *out_path)
 {
-    const struct zpl_item *chain[ZPL_DEPTH_MAX] = {0};
+    const struct zpl_item *chain[ZPL_DEPTH_MAX] = {};
     uint32_t depth = zpl_item(zpl, index)->depth;
     for (uint32_t at = index; at != ZPL_NO_PARENT; at = zpl_item(zpl, at)->parent) {
         chain[zpl_item(zpl, at)->depth] = zpl_item(zpl, at);
@@ -172,10 +172,10 @@ static void store(const struct schema_key *key,
                   struct settings_node *node)
 {
     void *base = settings;
-    if (node != NULL) {
+    if (node != nullptr) {
         base = node;
     }
-    CHECK(base != NULL);
+    CHECK(base != nullptr);
     char *field = (char *)base + key->offset;
     uint32_t number = (uint32_t)value->number;
     bool is_true = value->number != 0;
@@ -192,7 +192,7 @@ static void store(const struct schema_key *key,
         memcpy(field, &is_true, sizeof is_true);
         break;
     case VALUE_JOIN:
-        CHECK(settings != NULL);
+        CHECK(settings != nullptr);
         settings->is_join = is_true;
         memcpy(settings->join_url, value->text, strlen(value->text) + 1);
         break;
@@ -202,7 +202,7 @@ static void store(const struct schema_key *key,
         memcpy(field, &value->number, sizeof value->number);
         break;
     case VALUE_DURABILITY:
-        CHECK(settings != NULL);
+        CHECK(settings != nullptr);
         settings->log_durability = number;
         settings->log_interval_ms = (uint32_t)value->interval_ms;
         break;
@@ -220,7 +220,7 @@ static bool is_unexpanded_path(const struct schema_key *key, const char *text)
                    text_begins(key->path, "server/tls/");
     return is_path && key->rule.type == VALUE_TEXT &&
            (text[0] == '~' || text[0] == '$' ||
-            (strstr(text, "/$") != NULL && access(text, F_OK) != 0));
+            (strstr(text, "/$") != nullptr && access(text, F_OK) != 0));
 }
 
 // Leaves the zeroed value as it is if the text unsets an optional key.
@@ -229,7 +229,7 @@ static bool parse_value(const struct schema_key *key,
                         struct value *value,
                         struct error *out_error)
 {
-    bool is_unset = text[0] == '\0' && key->preset != NULL && key->preset[0] == '\0';
+    bool is_unset = text[0] == '\0' && key->preset != nullptr && key->preset[0] == '\0';
     return is_unset ||
            (value_parse(&key->rule, text, value, out_error) &&
             (!is_unexpanded_path(key, text) ||
@@ -244,13 +244,13 @@ static bool parse_value(const struct schema_key *key,
 static void preset_node(struct settings_node *node)
 {
     for (size_t i = 0; i < KEY_COUNT; i++) {
-        struct value value = {0};
-        struct error error = {0};
-        if (!schema_is_node_key(&KEYS[i]) || KEYS[i].preset == NULL) {
+        struct value value = {};
+        struct error error = {};
+        if (!schema_is_node_key(&KEYS[i]) || KEYS[i].preset == nullptr) {
             continue;
         }
         CHECK(parse_value(&KEYS[i], KEYS[i].preset, &value, &error));
-        store(&KEYS[i], &value, NULL, node);
+        store(&KEYS[i], &value, nullptr, node);
     }
 }
 
@@ -298,7 +298,7 @@ static const struct schema_key *find_key(const char *path)
             return &KEYS[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 // The names directly below the section, each once.
@@ -335,7 +335,7 @@ static const char *find_section_of(const char *name, char *out_section)
             return out_section;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 // Reports the key's proper section, or a similar name, or the valid names of this section.
@@ -350,7 +350,7 @@ static bool refuse_unknown(const struct place *place, struct error *out_error)
         section = above.pattern;
         shown = above.shown;
     }
-    if (find_key(section) != NULL) {
+    if (find_key(section) != nullptr) {
         return error_set(out_error, "%s:%u: %s is a single value and cannot contain keys",
                          place->file, place->item->line, shown);
     }
@@ -366,11 +366,11 @@ static bool refuse_unknown(const struct place *place, struct error *out_error)
     }
     char owner_section[PATH_BYTES] = "";
     const char *nearest = name_find_nearest(name, pointers, count);
-    if (find_section_of(name, owner_section) != NULL) {
+    if (find_section_of(name, owner_section) != nullptr) {
         error_add(out_error, "; it belongs in %s", owner_section);
         return false;
     }
-    if (nearest != NULL) {
+    if (nearest != nullptr) {
         error_add(out_error, "; did you mean \"%s\"?", nearest);
         return false;
     }
@@ -392,20 +392,20 @@ apply_item(const struct place *place, struct settings *settings, struct error *o
         return apply_section(place, settings, out_error);
     }
     const struct schema_key *key = find_key(place->pattern);
-    if (key == NULL) {
+    if (key == nullptr) {
         return refuse_unknown(place, out_error);
     }
     if (!item->has_value) {
         return error_set(out_error, "%s:%u: %s has no value; write \"%s = ...\"",
                          place->file, item->line, place->shown, item->name);
     }
-    struct value value = {0};
-    struct error why = {0};
+    struct value value = {};
+    struct error why = {};
     if (!parse_value(key, item->value, &value, &why)) {
         return error_set(out_error, "%s:%u: %s: %s", place->file, item->line,
                          place->shown, why.text);
     }
-    struct settings_node *node = NULL;
+    struct settings_node *node = nullptr;
     if (schema_is_node_key(key)) {
         node = &settings->nodes[settings->node_count - 1]; // the file is read in order
     }
@@ -434,8 +434,8 @@ static bool is_secret_itself(const char *text)
     enum { DIGITS = 32 }; // half a secret
     size_t bytes = strlen(text);
     bool is_odd =
-        strchr(text, '\n') != NULL ||
-        (bytes >= DIGITS && (strpbrk(text, "/.") == NULL || text[bytes - 1] == '='));
+        strchr(text, '\n') != nullptr ||
+        (bytes >= DIGITS && (strpbrk(text, "/.") == nullptr || text[bytes - 1] == '='));
     return is_odd && access(text, F_OK) != 0;
 }
 
@@ -446,19 +446,19 @@ bool schema_apply_text(const char *path,
                        struct error *out_error)
 {
     const struct schema_key *key = find_key(path);
-    CHECK(key != NULL && !schema_is_node_key(key));
+    CHECK(key != nullptr && !schema_is_node_key(key));
     if (key->offset == AT(secret, char *) && is_secret_itself(text)) {
         return error_set(out_error,
                          "%s takes the path of a file, but seems to hold a secret "
                          "itself; write that to a file, and give the file's path",
                          label);
     }
-    struct value value = {0};
-    struct error why = {0};
+    struct value value = {};
+    struct error why = {};
     if (!parse_value(key, text, &value, &why)) {
         return error_set(out_error, "%s: %s", label, why.text);
     }
-    store(key, &value, settings, NULL);
+    store(key, &value, settings, nullptr);
     return true;
 }
 
@@ -469,13 +469,13 @@ bool schema_apply_to_node(const char *path,
                           struct error *out_error)
 {
     const struct schema_key *key = find_key(path);
-    CHECK(key != NULL && schema_is_node_key(key));
-    struct value value = {0};
-    struct error why = {0};
+    CHECK(key != nullptr && schema_is_node_key(key));
+    struct value value = {};
+    struct error why = {};
     if (!value_parse(&key->rule, text, &value, &why)) {
         return error_set(out_error, "%s: %s", label, why.text);
     }
-    store(key, &value, NULL, node);
+    store(key, &value, nullptr, node);
     return true;
 }
 
@@ -491,7 +491,7 @@ void schema_format(const struct schema_key *key,
         base = &settings->nodes[node_index];
     }
     const char *field = (const char *)base + key->offset;
-    struct value value = {0};
+    struct value value = {};
     uint32_t number = 0;
     bool is_true = false;
 

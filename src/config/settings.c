@@ -45,14 +45,14 @@ void settings_source_from_environment(struct settings_environment *environment,
         .step_trace = environment_read("CONSENS_TRACE", texts[6]),
         .variables = environ,
     };
-    if (out_source->join == NULL) {
+    if (out_source->join == nullptr) {
         out_source->join = environment_read("JOIN", texts[4]);
     }
 }
 
 void settings_warn_of_unknown(const struct settings_source *source)
 {
-    for (char *const *at = source->variables; at != NULL && *at != NULL; at++) {
+    for (char *const *at = source->variables; at != nullptr && *at != nullptr; at++) {
         struct error warning;
         if (variables_is_unknown(*at, &warning)) {
             log_line(LOG_LEVEL_WARN, "event=unknown_variable meaning=\"%s\"",
@@ -77,7 +77,7 @@ void settings_warn_of_fixed_history(const struct settings *settings)
 static bool is_set(const struct settings_source *source, const char *name)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
-    return environment_find(source->variables, name, text) != NULL;
+    return environment_find(source->variables, name, text) != nullptr;
 }
 
 // Makes a relative path relative to the configuration file, which then works from any directory.
@@ -85,7 +85,7 @@ static bool anchor_path(const char *file, char *path, struct error *out_error)
 {
     const char *slash = strrchr(file, '/');
     size_t bytes = strlen(path);
-    if (bytes == 0 || path[0] == '/' || slash == NULL) {
+    if (bytes == 0 || path[0] == '/' || slash == nullptr) {
         return true;
     }
     size_t directory_bytes = (size_t)(slash - file) + 1;
@@ -103,7 +103,7 @@ static bool check_security(const struct settings_source *source,
                            const struct settings *settings,
                            struct error *out_error)
 {
-    const char *key = NULL;
+    const char *key = nullptr;
     const char *variable = "CONSENS_CLIENT_SECURE";
     for (uint32_t i = 0; i < settings->node_count; i++) {
         key = settings->nodes[i].client_secure[0] != '\0' ? "client-secure" : key;
@@ -116,7 +116,7 @@ static bool check_security(const struct settings_source *source,
         key = "server/tls/certificate";
         variable = "CONSENS_TLS_CERTIFICATE";
     }
-    if (key != NULL && settings->secret[0] == '\0') {
+    if (key != nullptr && settings->secret[0] == '\0') {
         if (is_set(source, variable)) {
             (void)error_set(out_error, "%s needs CONSENS_SECRET", variable);
         } else {
@@ -145,7 +145,7 @@ static bool load_file(const struct settings_source *source,
                       struct error *out_error)
 {
     struct zpl *zpl = zpl_load(source->file, out_error);
-    if (zpl == NULL) {
+    if (zpl == nullptr) {
         return false;
     }
     settings->is_file_blank = zpl_is_blank(zpl);
@@ -167,11 +167,11 @@ static bool add_listed(const struct settings_source *source,
                          "which is ambiguous; use only one of them",
                          source->file);
     }
-    if (source->cluster != NULL || source->port != NULL) {
+    if (source->cluster != nullptr || source->port != nullptr) {
         return error_set(out_error,
                          "CONSENS_NODES cannot be combined with %s; unset that. "
                          "CONSENS_HTTP sets the port",
-                         source->cluster != NULL ? "CLUSTER" : "PORT");
+                         source->cluster != nullptr ? "CLUSTER" : "PORT");
     }
     return members_add_listed(source, settings, out_error);
 }
@@ -181,13 +181,13 @@ static bool choose_members(const struct settings_source *source,
                            struct error *out_error)
 {
     settings->is_from_variables =
-        source->nodes != NULL ||
+        source->nodes != nullptr ||
         (settings->node_count == 0 && is_set(source, "CONSENS_HTTP"));
-    if (source->nodes != NULL) {
+    if (source->nodes != nullptr) {
         if (!add_listed(source, settings, out_error)) {
             return false;
         }
-    } else if ((source->http != NULL || settings->is_from_variables) &&
+    } else if ((source->http != nullptr || settings->is_from_variables) &&
                !members_add_own(source, settings, out_error)) {
         return false;
     }
@@ -195,13 +195,13 @@ static bool choose_members(const struct settings_source *source,
     if (!settings->is_file_cluster) {
         return members_from_environment(source, settings, out_error);
     }
-    if (source->cluster != NULL || source->port != NULL) {
+    if (source->cluster != nullptr || source->port != nullptr) {
         return error_set(
             out_error,
             "%s names the nodes of the cluster, and %s is set too, which is ambiguous; "
             "unset %s, or start without the file (--config, CONSENS_CONFIG)",
-            source->file, source->cluster != NULL ? "CLUSTER" : "PORT",
-            source->cluster != NULL ? "CLUSTER" : "PORT");
+            source->file, source->cluster != nullptr ? "CLUSTER" : "PORT",
+            source->cluster != nullptr ? "CLUSTER" : "PORT");
     }
     return members_from_file(source, settings, out_error);
 }
@@ -212,7 +212,7 @@ static bool apply_flag(const char *path,
                        struct settings *settings,
                        struct error *out_error)
 {
-    return text == NULL || schema_apply_text(path, text, label, settings, out_error);
+    return text == nullptr || schema_apply_text(path, text, label, settings, out_error);
 }
 
 static bool
@@ -225,8 +225,8 @@ parse_join_url(const char *text, struct settings *settings, struct error *out_er
     char url[SETTINGS_TEXT_BYTES] = "";
     bool is_https = strncasecmp(text, "https://", strlen("https://")) == 0;
     const char *scheme = is_https ? "https://" : "http://";
-    struct address address = {0};
-    struct error why = {0};
+    struct address address = {};
+    struct error why = {};
     size_t bytes = strlen(text);
     bytes -= text[bytes - 1] == '/' ? 1 : 0; // from a browser
     (void)snprintf(url, sizeof url, "%.*s", (int)bytes, text);
@@ -276,15 +276,15 @@ static bool parse_join(const struct settings_source *source,
     char from_file[SETTINGS_TEXT_BYTES];
     memcpy(from_file, settings->join_url, sizeof from_file);
     memset(settings->join_url, 0, sizeof settings->join_url);
-    if (text == NULL) {
+    if (text == nullptr) {
         return from_file[0] == '\0' || parse_join_url(from_file, settings, out_error);
     }
     if (value_join_form(text) != JOIN_FORM_BOOL) {
         return parse_join_url(text, settings, out_error);
     }
     const struct value_rule rule = {.type = VALUE_BOOL};
-    struct value value = {0};
-    struct error ignored = {0};
+    struct value value = {};
+    struct error ignored = {};
     if (!value_parse(&rule, text, &value, &ignored)) {
         return error_set(
             out_error,
@@ -299,7 +299,7 @@ static bool parse_join(const struct settings_source *source,
         return parse_join_url(from_file, settings, out_error);
     }
     // A list of any length goes with the same variables.
-    if (settings->node_count == 1 && source->nodes == NULL) {
+    if (settings->node_count == 1 && source->nodes == nullptr) {
         return error_set(
             out_error,
             "%s=%s, but this node is alone and has no cluster to join; pass a member's "
@@ -338,7 +338,7 @@ static bool check_join(const struct settings_source *source,
 static bool
 parse_step_trace(const char *text, struct settings *settings, struct error *out_error)
 {
-    if (text == NULL) {
+    if (text == nullptr) {
         return true;
     }
     if (strlen(text) >= sizeof settings->step_trace) {
@@ -368,7 +368,7 @@ static void name_directory(struct settings *settings)
 {
     const char *name = settings->nodes[settings->node_index].name;
     // A node that is named after its first address keeps its directory when it moves.
-    bool has_own = settings->is_file_cluster && strchr(name, ':') == NULL;
+    bool has_own = settings->is_file_cluster && strchr(name, ':') == nullptr;
     (void)snprintf(settings->data_directory, sizeof settings->data_directory, "%s%s%s",
                    settings->data, has_own ? "/" : "", has_own ? name : "");
 }
@@ -431,7 +431,7 @@ static bool choose_directory(const struct settings_source *source,
     char *data = settings->data;
     size_t data_bytes = sizeof settings->data;
     bool is_given = data[0] != '\0';
-    bool is_numbered = source->port != NULL || source->cluster != NULL;
+    bool is_numbered = source->port != nullptr || source->cluster != nullptr;
     if (!is_given) {
         (void)snprintf(data, data_bytes, SETTINGS_DATA_DEFAULT);
     }
@@ -444,7 +444,7 @@ static bool choose_directory(const struct settings_source *source,
         maybe_move_apart(settings);
     }
     bool is_from_file =
-        is_given && source->data == NULL && !is_set(source, "CONSENS_DATA");
+        is_given && source->data == nullptr && !is_set(source, "CONSENS_DATA");
     return !is_from_file || anchor_data(source, settings, out_error);
 }
 
@@ -538,7 +538,8 @@ static bool load_native(const struct settings_source *source,
                         struct settings *settings,
                         struct error *out_error)
 {
-    if (source->secret != NULL && source->secret[0] == '\0') { // in a file, "" means none
+    if (source->secret != nullptr &&
+        source->secret[0] == '\0') { // in a file, "" means none
         return error_set(out_error,
                          "--secret is empty; pass the secret's file, or omit the option");
     }
@@ -580,18 +581,18 @@ static bool load(const struct settings_source *source,
     settings->limit_value_bytes = 0;
     settings->limit_history_bytes = 0;
     settings->data[0] = '\0';
-    if (source->file != NULL && !load_file(source, settings, out_error)) {
+    if (source->file != nullptr && !load_file(source, settings, out_error)) {
         return false;
     }
     if (!variables_apply(source, settings, out_error) ||
         (!source->is_client && !variables_check_filled(source, settings, out_error))) {
         return false;
     }
-    for (char *at = settings->http_names; (at = strchr(at, ',')) != NULL;) {
+    for (char *at = settings->http_names; (at = strchr(at, ',')) != nullptr;) {
         *at = ' '; // as in the other lists
     }
-    if (source->as_etcd != NULL ? !load_as_etcd(source, settings, out_error)
-                                : !load_native(source, settings, out_error)) {
+    if (source->as_etcd != nullptr ? !load_as_etcd(source, settings, out_error)
+                                   : !load_native(source, settings, out_error)) {
         return false;
     }
     settings->is_adopt = settings->is_adopt || source->is_adopt;
@@ -613,7 +614,7 @@ int settings_load(const struct settings_source *source,
     struct settings settings;
     // Zeroes the padding too, so that equal settings compare equal with memcmp().
     memset(&settings, 0, sizeof settings);
-    struct error error = {0};
+    struct error error = {};
     if (!load(source, &settings, &error)) {
         (void)snprintf(out_error, error_bytes, "%s", error.text);
         return settings.is_name_unknown ? EXIT_UNAVAILABLE : EXIT_CONFIGURATION;
@@ -626,5 +627,5 @@ const char *settings_durability_word(uint32_t durability)
 {
     return durability == SETTINGS_INTERVAL ? "interval"
            : durability == SETTINGS_NONE   ? "none"
-                                           : NULL;
+                                           : nullptr;
 }

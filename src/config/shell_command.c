@@ -10,7 +10,7 @@
 bool shell_command_is_etcd(const char *path)
 {
     const char *slash = strrchr(path, '/');
-    return strcmp(slash != NULL ? slash + 1 : path, "etcd") == 0;
+    return strcmp(slash != nullptr ? slash + 1 : path, "etcd") == 0;
 }
 
 void shell_command_add_command(struct error *out)
@@ -29,7 +29,7 @@ void shell_command_add_path(struct error *out, const char *path)
     static const char PLAIN[] = TEXT_ALPHANUMERIC "/._-+:@";
     char directory[PATH_MAX] = "";
     char whole[2 * PATH_MAX];
-    bool is_joined = path[0] != '/' && getcwd(directory, sizeof directory) != NULL;
+    bool is_joined = path[0] != '/' && getcwd(directory, sizeof directory) != nullptr;
     (void)snprintf(whole, sizeof whole, "%s%s%s", is_joined ? directory : "",
                    is_joined ? "/" : "", path);
     shell_command_add_word(out, whole, PLAIN);

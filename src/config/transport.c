@@ -60,7 +60,7 @@ static bool has_ipv6(void)
 void transport_widen(const char *address, char out[SETTINGS_TEXT_BYTES])
 {
     const char *slash = strrchr(address, '/');
-    const char *host = slash != NULL ? slash + 1 : address;
+    const char *host = slash != nullptr ? slash + 1 : address;
     if (strncmp(host, ANY_IPV4, strlen(ANY_IPV4)) == 0 && has_ipv6()) {
         (void)snprintf(out, SETTINGS_TEXT_BYTES, "%.*s[::]:%s", (int)(host - address),
                        address, host + strlen(ANY_IPV4));
@@ -72,7 +72,7 @@ void transport_widen(const char *address, char out[SETTINGS_TEXT_BYTES])
 void transport_narrow(char address[SETTINGS_TEXT_BYTES])
 {
     const char *host = strstr(address, ANY_IPV6);
-    if (host != NULL && !has_ipv6()) {
+    if (host != nullptr && !has_ipv6()) {
         char narrow[SETTINGS_TEXT_BYTES] = "";
         (void)snprintf(narrow, sizeof narrow, "%.*s" ANY_IPV4 "%s", (int)(host - address),
                        address, host + strlen(ANY_IPV6));

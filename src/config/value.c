@@ -36,13 +36,13 @@ static bool parse_address(const struct value_rule *rule,
                           struct error *out_error)
 {
     const char *prefix = rule->type == VALUE_ENDPOINT ? "tcp://" : "";
-    struct address address = {0};
-    struct error why = {0};
+    struct address address = {};
+    struct error why = {};
     if (!address_read(prefix, text, &address, &why)) {
         return error_set(out_error, "\"%.64s\" is invalid: %.400s; expected %shost:port",
                          text, why.text, prefix);
     }
-    struct value value = {0};
+    struct value value = {};
     address_format(prefix, &address, value.text, sizeof value.text);
     *out_value = value;
     return true;
@@ -55,14 +55,14 @@ static bool parse_advertised(const struct value_rule *rule,
 {
     bool is_url = rule->type == VALUE_ADVERTISED_URL;
     struct advertised address;
-    struct error why = {0};
+    struct error why = {};
     if (!advertised_read_setting(text, is_url, &address, &why)) {
         return error_set(out_error,
                          "\"%.64s\" is invalid: %.400s; expected host, host:port or "
                          "%shost:port",
                          text, why.text, is_url ? "http[s]://" : "tcp://");
     }
-    *out_value = (struct value){0};
+    *out_value = (struct value){};
     advertised_format(&address, out_value->text);
     return true;
 }
@@ -255,7 +255,7 @@ bool value_parse(const struct value_rule *rule,
                  struct value *out_value,
                  struct error *out_error)
 {
-    struct value value = {0};
+    struct value value = {};
     if (rule->type == VALUE_ADDRESS || rule->type == VALUE_ENDPOINT) {
         return parse_address(rule, text, out_value, out_error);
     }
@@ -346,5 +346,5 @@ enum join_form value_join_form(const char *text)
     if (strcmp(text, VALUE_JOIN_ONLY) == 0) {
         return JOIN_FORM_ONLY;
     }
-    return strchr(text, ':') != NULL ? JOIN_FORM_URL : JOIN_FORM_BOOL;
+    return strchr(text, ':') != nullptr ? JOIN_FORM_URL : JOIN_FORM_BOOL;
 }

@@ -44,15 +44,15 @@ void variables_name_of(const struct schema_key *key, char out_name[NAMES_BYTES_M
  */
 bool variables_is_of_service(const char *name, const char *value)
 {
-    for (const char *at = strstr(name, "_PORT_"); at != NULL;
+    for (const char *at = strstr(name, "_PORT_"); at != nullptr;
          at = strstr(at + 1, "_PORT_")) {
         if (strspn(at + strlen("_PORT_"), "0123456789") > 0) {
             return true;
         }
     }
-    return ends(name, "_SERVICE_HOST") || strstr(name, "_SERVICE_PORT") != NULL ||
-           strstr(name, "_ENV_") != NULL ||
-           (ends(name, "_PORT") && strstr(value, "://") != NULL) ||
+    return ends(name, "_SERVICE_HOST") || strstr(name, "_SERVICE_PORT") != nullptr ||
+           strstr(name, "_ENV_") != nullptr ||
+           (ends(name, "_PORT") && strstr(value, "://") != nullptr) ||
            (ends(name, "_NAME") && value[0] == '/');
 }
 
@@ -68,7 +68,7 @@ static bool find(const struct settings_source *source,
 {
     variables_name_of(key, out->name);
     out->value = environment_find(source->variables, out->name, out->text);
-    return out->value != NULL && !variables_is_of_service(out->name, out->value);
+    return out->value != nullptr && !variables_is_of_service(out->name, out->value);
 }
 
 /*
@@ -84,7 +84,7 @@ static bool may_skip(const struct settings_source *source,
     const char *name = variable->name + strlen(PREFIX);
     bool is_address = strcmp(name, "HTTP") == 0 || strcmp(name, "CLIENT") == 0 ||
                       strcmp(name, "CLIENT_SECURE") == 0;
-    if (source->out_skipped == NULL || strcmp(name, "SECRET") == 0 ||
+    if (source->out_skipped == nullptr || strcmp(name, "SECRET") == 0 ||
         (is_address && variable->value[0] != '/')) {
         return false;
     }
@@ -100,9 +100,9 @@ static bool take_switch(const struct settings_source *source,
     char text[ENVIRONMENT_TEXT_BYTES];
     const char *given = environment_find(source->variables, name, text);
     const struct value_rule rule = {.type = VALUE_BOOL};
-    struct value value = {0};
-    struct error why = {0};
-    if (given != NULL && !value_parse(&rule, given, &value, &why)) {
+    struct value value = {};
+    struct error why = {};
+    if (given != nullptr && !value_parse(&rule, given, &value, &why)) {
         return error_set(out_error, "%s: %s", name, why.text);
     }
     *out_is_on = value.number != 0;
@@ -146,10 +146,10 @@ bool variables_apply_to_node(const struct settings_source *source,
             return false;
         }
     }
-    return (source->http == NULL ||
+    return (source->http == nullptr ||
             schema_apply_to_node("cluster/node/*/http", source->http, "--http", node,
                                  out_error)) &&
-           (source->etcd == NULL ||
+           (source->etcd == nullptr ||
             schema_apply_to_node("cluster/node/*/etcd", source->etcd, "--etcd", node,
                                  out_error));
 }
@@ -198,12 +198,12 @@ static const char *suggest(const char *name, const struct known *known)
     const char *nearest = strcmp(name, "PORT") == 0
                               ? "HTTP"
                               : name_find_nearest(name, known->names, known->count);
-    for (size_t i = 0; i < known->count && nearest == NULL; i++) {
+    for (size_t i = 0; i < known->count && nearest == nullptr; i++) {
         const char *last = strrchr(known->names[i], '_');
         const char *rest = strrchr(name, '_');
-        bool is_longer = rest != NULL && text_begins(name, known->names[i]) &&
+        bool is_longer = rest != nullptr && text_begins(name, known->names[i]) &&
                          name + strlen(known->names[i]) == rest;
-        if (is_longer || (last != NULL && strcmp(last + 1, name) == 0)) {
+        if (is_longer || (last != nullptr && strcmp(last + 1, name) == 0)) {
             nearest = known->names[i];
         }
     }
@@ -228,21 +228,21 @@ static bool is_unknown(const char *entry,
     }
     *out_nearest = suggest(name + strlen(PREFIX), known);
     text_show(view_of_text(name), out_shown);
-    return *out_nearest == NULL || !text_begins(name, PREFIX) ||
+    return *out_nearest == nullptr || !text_begins(name, PREFIX) ||
            strcmp(*out_nearest, name + strlen(PREFIX)) != 0;
 }
 
 bool variables_is_unknown(const char *entry, struct error *out)
 {
     struct known known;
-    const char *nearest = NULL;
+    const char *nearest = nullptr;
     char shown[TEXT_SHOWN_BYTES];
     list_known(&known);
     if (!is_unknown(entry, &known, &nearest, shown)) {
         return false;
     }
     (void)error_set(out, "%s is not a setting, and is ignored", shown);
-    if (nearest != NULL) {
+    if (nearest != nullptr) {
         error_add(out, "; did you mean %s%s?", PREFIX, nearest);
     }
     return true;
@@ -254,23 +254,24 @@ bool variables_check_filled(const struct settings_source *source,
                             const struct settings *settings,
                             struct error *out_error)
 {
-    bool is_native = source->as_etcd == NULL;
-    bool is_alone = is_native && settings->node_count == 0 && source->nodes == NULL;
+    bool is_native = source->as_etcd == nullptr;
+    bool is_alone = is_native && settings->node_count == 0 && source->nodes == nullptr;
     const struct {
         bool takes_default;
         const char *name;
         const char *otherwise;
     } rows[] = {
-        {source->file == NULL, "CONSENS_CONFIG", "do without a file"},
+        {source->file == nullptr, "CONSENS_CONFIG", "do without a file"},
         {is_alone, "CONSENS_NODES", "list no other nodes"},
-        {is_alone && source->node == NULL, "CONSENS_NODE", "use the default name"},
-        {is_alone && source->http == NULL && source->port == NULL, "CONSENS_HTTP",
+        {is_alone && source->node == nullptr, "CONSENS_NODE", "use the default name"},
+        {is_alone && source->http == nullptr && source->port == nullptr, "CONSENS_HTTP",
          "use the default address"},
-        {is_native && source->data == NULL && settings->data[0] == '\0', "CONSENS_DATA",
-         "use " SETTINGS_DATA_DEFAULT},
-        {source->join == NULL && !settings->is_join && !source->is_offline,
+        {is_native && source->data == nullptr && settings->data[0] == '\0',
+         "CONSENS_DATA", "use " SETTINGS_DATA_DEFAULT},
+        {source->join == nullptr && !settings->is_join && !source->is_offline,
          "CONSENS_JOIN", "let an empty node start a new cluster"},
-        {source->secret == NULL && settings->secret[0] == '\0' && !settings->is_insecure,
+        {source->secret == nullptr && settings->secret[0] == '\0' &&
+             !settings->is_insecure,
          "CONSENS_SECRET", "do without encryption and authentication"},
         {settings->realm[0] == '\0', "CONSENS_REALM", "do without a realm"},
     };
@@ -292,10 +293,10 @@ static bool check_meant(char *const *variables,
 {
     struct known known;
     list_known(&known);
-    for (char *const *at = variables; *at != NULL; at++) {
-        const char *nearest = NULL;
+    for (char *const *at = variables; *at != nullptr; at++) {
+        const char *nearest = nullptr;
         char shown[TEXT_SHOWN_BYTES];
-        if (is_unknown(*at, &known, &nearest, shown) && nearest != NULL &&
+        if (is_unknown(*at, &known, &nearest, shown) && nearest != nullptr &&
             strcmp(nearest, name + strlen(PREFIX)) == 0) {
             return error_set(out_error,
                              "%s is not a setting; did you mean %s? Unset it to %s",
@@ -321,7 +322,7 @@ bool variables_check_default_node(char *const *variables, struct error *out_erro
             return false;
         }
     }
-    for (char *const *at = variables; *at != NULL; at++) {
+    for (char *const *at = variables; *at != nullptr; at++) {
         if (text_begins(*at, "ETCDCTL_ENDPOINTS=")) {
             return error_set(
                 out_error,

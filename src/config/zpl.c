@@ -136,7 +136,7 @@ static bool scan_quoted(const struct line *line, size_t at, struct error *out_er
 {
     char quote = line->text[at];
     const char *end = memchr(line->text + at + 1, quote, line->bytes - at - 1);
-    if (end == NULL) {
+    if (end == nullptr) {
         return error_set(out_error, "%s:%u: the closing %c is missing", line->file,
                          line->number, quote);
     }
@@ -169,7 +169,7 @@ static bool scan_after_name(const struct line *line,
         return scan_quoted(line, at, out_error);
     }
     const char *comment = memchr(line->text + at, '#', line->bytes - at);
-    return comment == NULL || comment[-1] == ' ' ||
+    return comment == nullptr || comment[-1] == ' ' ||
            error_set(
                out_error,
                "%s:%u: \"#\" begins a comment, which would cut this value short; put "
@@ -190,7 +190,7 @@ static bool scan_line(struct zpl *zpl,
         return false;
     }
     size_t at = spaces;
-    while (at < line->bytes && strchr(NAME_LETTERS, line->text[at]) != NULL) {
+    while (at < line->bytes && strchr(NAME_LETTERS, line->text[at]) != nullptr) {
         at++;
     }
     struct zpl_item item = {.line = line->number,
@@ -249,7 +249,7 @@ static int link_item(zconfig_t *node, void *context, int level)
         return -1;
     }
     item->name = zconfig_name(node);
-    item->value = zconfig_value(node) != NULL ? zconfig_value(node) : "";
+    item->value = zconfig_value(node) != nullptr ? zconfig_value(node) : "";
     return 0;
 }
 
@@ -286,12 +286,13 @@ struct zpl *
 zpl_parse(const char *file, const char *text, size_t text_bytes, struct error *out_error)
 {
     struct zpl *zpl = alloc_zeroed(1, sizeof *zpl);
-    struct cs_buffer clean = {0};
+    struct cs_buffer clean = {};
     bool is_good = scan(zpl, file, view_of(text, text_bytes), &clean, out_error);
     if (is_good) {
         buffer_append(&clean, "", 1);
         zpl->root = zconfig_str_load((const char *)clean.data);
-        is_good = zpl->root != NULL && zconfig_execute(zpl->root, link_item, zpl) == 0 &&
+        is_good = zpl->root != nullptr &&
+                  zconfig_execute(zpl->root, link_item, zpl) == 0 &&
                   zpl->linked_count == zpl->item_count;
         if (!is_good) {
             (void)error_set(out_error, "%s: this file cannot be read as ZPL", file);
@@ -307,9 +308,9 @@ zpl_parse(const char *file, const char *text, size_t text_bytes, struct error *o
 
 struct zpl *zpl_load(const char *file, struct error *out_error)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     int reason = files_load(file, 0, ZPL_FILE_BYTES_MAX + 1, &text);
-    struct zpl *zpl = NULL;
+    struct zpl *zpl = nullptr;
     if (reason != 0) {
         (void)error_set(out_error,
                         "%s: the configuration file cannot be read (%s); check the path "
@@ -330,10 +331,10 @@ struct zpl *zpl_load(const char *file, struct error *out_error)
 
 void zpl_destroy(struct zpl **zpl)
 {
-    if (*zpl != NULL) {
+    if (*zpl != nullptr) {
         zconfig_destroy(&(*zpl)->root);
         free(*zpl);
-        *zpl = NULL;
+        *zpl = nullptr;
     }
 }
 

@@ -97,9 +97,9 @@ void fetch_disconnect(struct fetch_connection *connection)
  */
 static bool find_name(const struct fetch_request *request, char out[ADDRESS_NAME_BYTES])
 {
-    const char *url = request->url != NULL ? request->url : "";
+    const char *url = request->url != nullptr ? request->url : "";
     const char *slashes = strstr(url, "//");
-    const char *host = slashes != NULL ? slashes + 2 : url;
+    const char *host = slashes != nullptr ? slashes + 2 : url;
     size_t bytes = strcspn(host, "[*:/");
     bytes -= bytes > 0 && host[bytes - 1] == '.' ? 1 : 0;
     (void)snprintf(out, ADDRESS_NAME_BYTES, "%.*s", (int)bytes, host);
@@ -108,12 +108,14 @@ static bool find_name(const struct fetch_request *request, char out[ADDRESS_NAME
 
 static void trust_secrets(SSL_CTX *context, const struct secrets *secrets)
 {
-    struct cs_buffer file = {0};
+    struct cs_buffer file = {};
     authority_append_file(secrets, &file);
     BIO *text = BIO_new_mem_buf(file.data, (int)file.bytes);
     for (uint32_t i = 0; i < secrets->count; i++) {
-        X509 *authority = text != NULL ? PEM_read_bio_X509(text, NULL, NULL, NULL) : NULL;
-        CHECK(authority != NULL &&
+        X509 *authority = text != nullptr
+                              ? PEM_read_bio_X509(text, nullptr, nullptr, nullptr)
+                              : nullptr;
+        CHECK(authority != nullptr &&
               X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority) == 1);
         X509_free(authority);
     }
@@ -146,7 +148,7 @@ static bool use_certificate(SSL_CTX *context,
                             const struct fetch_request *request,
                             struct error *out_error)
 {
-    const char *key = request->key != NULL ? request->key : request->certificate;
+    const char *key = request->key != nullptr ? request->key : request->certificate;
     static char no_passphrase[] = ""; // without one, OpenSSL would prompt
     SSL_CTX_set_default_passwd_cb_userdata(context, no_passphrase);
     return (SSL_CTX_use_certificate_chain_file(context, request->certificate) == 1 &&
@@ -204,13 +206,13 @@ static enum fetch_outcome shake_hands(struct fetch_connection *connection,
 {
     const bool checks_host = request->verifies || request->trusted != nullptr;
     const bool verifies = checks_host || request->secret != nullptr;
-    SSL *ssl = NULL;
+    SSL *ssl = nullptr;
     SSL_CTX *context = new_context(request, out_error);
-    if (context == NULL) {
+    if (context == nullptr) {
         return FETCH_REFUSED;
     }
     BIO *tls = BIO_new_ssl(context, 1);
-    CHECK(tls != NULL && BIO_get_ssl(tls, &ssl) == 1);
+    CHECK(tls != nullptr && BIO_get_ssl(tls, &ssl) == 1);
     SSL_CTX_free(context);
     SSL_set_verify(ssl, verifies ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
     if (checks_host) {
@@ -268,16 +270,16 @@ static void put_request(struct cs_buffer *out, const struct fetch_request *reque
 {
     char host[ADDRESS_NAMED_TEXT_BYTES];
     char credential[TOKEN_TEXT_BYTES + 2 * FETCH_LOGIN_BYTES] = "";
-    const char *field = NULL;
-    if (request->is_https && request->secret != NULL) {
+    const char *field = nullptr;
+    if (request->is_https && request->secret != nullptr) {
         const struct token root = secret_root_token(request->secret);
         token_format(&root, credential);
         field = "Authorization: Bearer ";
-    } else if (request->token != NULL && request->token[0] != '\0' &&
+    } else if (request->token != nullptr && request->token[0] != '\0' &&
                (request->is_https || !request->is_token_secret)) {
         (void)snprintf(credential, sizeof credential, "%s", request->token);
         field = "Authorization: Bearer ";
-    } else if (request->login != NULL) {
+    } else if (request->login != nullptr) {
         (void)EVP_EncodeBlock((uint8_t *)credential, (const uint8_t *)request->login,
                               (int)strnlen(request->login, FETCH_LOGIN_BYTES));
         field = "Authorization: Basic ";
@@ -488,7 +490,7 @@ enum fetch_outcome fetch_get(const struct fetch_request *request,
     struct fetch_connection *connection = request->kept != nullptr ? request->kept : &own;
     struct cs_buffer input = {};
     bool is_reusable = false;
-    *out = (struct fetch_response){0};
+    *out = (struct fetch_response){};
     if (request->is_https) {
         ERR_clear_error();
     }

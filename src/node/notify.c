@@ -46,7 +46,7 @@ bool notify_send(const char *message)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
     const char *name = environment_read("NOTIFY_SOCKET", text);
-    int error = name != NULL ? send_datagram(name, message) : 0;
+    int error = name != nullptr ? send_datagram(name, message) : 0;
     if (error != 0) {
         log_line(LOG_LEVEL_WARN,
                  "event=notify_failed errno=%d meaning=\"systemd was not told the node's "

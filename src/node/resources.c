@@ -40,7 +40,7 @@ enum {
 
 void resources_fit_requests(struct settings *settings)
 {
-    struct rlimit limit = {0};
+    struct rlimit limit = {};
     CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     uint64_t files = minus(limit.rlim_max, LIMIT_OWN_FILES + CLIENT_FILES_MIN);
     uint64_t count = larger(files / REQUEST_FILES, REQUESTS_MIN);
@@ -58,7 +58,7 @@ void resources_fit_requests(struct settings *settings)
 bool resources_allow_node(struct error *out_error)
 {
     enum { NEEDED = REQUEST_FILES * REQUESTS_MIN + LIMIT_OWN_FILES + CLIENT_FILES_MIN };
-    struct rlimit limit = {0};
+    struct rlimit limit = {};
     CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     return limit.rlim_max >= NEEDED ||
            error_set(out_error, "a node needs %d open files, but the hard limit is %llu",
@@ -83,7 +83,7 @@ struct resource_needs resources_count_needs(const struct settings *settings)
 
 bool resources_raise_open_files(uint64_t open_files, struct error *out_error)
 {
-    struct rlimit limit = {0};
+    struct rlimit limit = {};
     CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     rlim_t hard = limit.rlim_max;
     uint32_t count = hard < LIMIT_OPEN_FILES ? (uint32_t)hard : LIMIT_OPEN_FILES;
@@ -165,17 +165,17 @@ void resources_follow_limit(const struct settings *settings, uint64_t now_ms)
 void *resources_open_context(uint32_t io_threads, struct error *out_error)
 {
     void *context = zmq_ctx_new();
-    if (context == NULL) {
+    if (context == nullptr) {
         (void)error_set(out_error, "cannot start ZeroMQ: %s", zmq_strerror(errno));
-        return NULL;
+        return nullptr;
     }
     CHECK(zmq_ctx_set(context, ZMQ_IO_THREADS, (int)io_threads) == 0);
     (void)inbox_prepare_context(context); // self_test_libzmq() reports a failure
     void *first = zmq_socket(context, ZMQ_PAIR);
-    if (first == NULL) {
+    if (first == nullptr) {
         (void)error_set(out_error, "cannot start ZeroMQ: %s", zmq_strerror(errno));
         (void)zmq_ctx_term(context);
-        return NULL;
+        return nullptr;
     }
     (void)zmq_close(first);
     return context;

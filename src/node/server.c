@@ -84,13 +84,13 @@ static void unblock_stop_signals(void)
     (void)sigemptyset(&signals);
     (void)sigaddset(&signals, SIGTERM);
     (void)sigaddset(&signals, SIGINT);
-    (void)pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
+    (void)pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
 }
 
 static void add_unless_ignored(sigset_t *signals, int number)
 {
-    struct sigaction action = {0};
-    CHECK(sigaction(number, NULL, &action) == 0);
+    struct sigaction action = {};
+    CHECK(sigaction(number, nullptr, &action) == 0);
     if (action.sa_handler != SIG_IGN) {
         (void)sigaddset(signals, number);
     }
@@ -104,23 +104,23 @@ static void block_signals(sigset_t *out_signals)
 {
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     (void)sigemptyset(&ignore.sa_mask);
-    CHECK(sigaction(SIGPIPE, &ignore, NULL) == 0);
+    CHECK(sigaction(SIGPIPE, &ignore, nullptr) == 0);
     if (isatty(STDIN_FILENO) != 1) {
-        CHECK(sigaction(SIGHUP, &ignore, NULL) == 0);
+        CHECK(sigaction(SIGHUP, &ignore, nullptr) == 0);
     }
     (void)sigemptyset(out_signals);
     (void)sigaddset(out_signals, SIGTERM);
     (void)sigaddset(out_signals, SIGUSR1);
     add_unless_ignored(out_signals, SIGINT);
     add_unless_ignored(out_signals, SIGHUP);
-    CHECK(pthread_sigmask(SIG_BLOCK, out_signals, NULL) == 0);
+    CHECK(pthread_sigmask(SIG_BLOCK, out_signals, nullptr) == 0);
 }
 
 static void *run_engine(void *context)
 {
     thread_set_name("engine");
     struct run *run = context;
-    struct error error = {0};
+    struct error error = {};
     if (engine_load(run->engine, run->zmq_context, run->version, &run->exit_code,
                     &error)) {
         CHECK(sem_wait(&run->http_started) == 0);
@@ -132,13 +132,13 @@ static void *run_engine(void *context)
     }
     atomic_store(&run->has_ended, true);
     (void)pthread_kill(run->main_thread, SIGUSR1);
-    return NULL;
+    return nullptr;
 }
 
 static bool start_engine(struct run *run, int *out_exit_code, struct error *out_error)
 {
     CHECK(sem_init(&run->http_started, 0, 0) == 0);
-    int error = pthread_create(&run->engine_thread, NULL, run_engine, run);
+    int error = pthread_create(&run->engine_thread, nullptr, run_engine, run);
     if (error != 0) {
         *out_exit_code = ENGINE_EXIT_OS_ERROR;
         thread_error_format("the engine thread", error, out_error->text,
@@ -154,12 +154,12 @@ static int wait_for_signal(struct run *run)
     struct keyring *keyring = run->settings->keyring;
     int number = 0;
     bool is_heard = true;
-    while ((number = sigtimedwait(&run->signals, NULL, &pause)) < 0) {
+    while ((number = sigtimedwait(&run->signals, nullptr, &pause)) < 0) {
         struct trim_usage usage = trim_measure();
-        if (keyring != NULL) {
+        if (keyring != nullptr) {
             keyring_poll(keyring);
         }
-        if (transport_has_tls(run->settings) || keyring != NULL) {
+        if (transport_has_tls(run->settings) || keyring != nullptr) {
             http_refresh(run->http, run->progress.expiries);
             usage.stranger_count =
                 http_count_strangers(run->http) + preauth_limit_count_strangers();
@@ -199,7 +199,7 @@ static int wait_for_engine(struct run *run)
         etcd_port_drain(&run->etcd_port);
         engine_ask_stop(run->engine);
     }
-    CHECK(pthread_join(run->engine_thread, NULL) == 0);
+    CHECK(pthread_join(run->engine_thread, nullptr) == 0);
     if (!atomic_load(&run->progress.is_over)) {
         exit_now(run->exit_code);
     }
@@ -210,7 +210,7 @@ static int wait_for_engine(struct run *run)
 // Ends the process on failure.
 static void start_http(struct run *run, struct rest *rest)
 {
-    struct error error = {0};
+    struct error error = {};
     int code = 0;
     struct http_fronts fronts = {.handler = &rest_handler, .context = rest};
     if (!etcd_port_start(&run->etcd_port, run->zmq_context, run->settings, &run->progress,
@@ -219,7 +219,7 @@ static void start_http(struct run *run, struct rest *rest)
         exit_now(fail(&error, HTTP_EXIT_OS_ERROR));
     }
     run->http = http_start(run->settings, &fronts, &code, &error);
-    if (run->http == NULL) {
+    if (run->http == nullptr) {
         exit_now(fail(&error, code));
     }
     http_refresh(run->http, run->progress.expiries);
@@ -228,7 +228,7 @@ static void start_http(struct run *run, struct rest *rest)
 static int serve_once(void *context, struct starting *starting, const char *version)
 {
     const struct settings *settings = starting->found.peer_facts.settings;
-    struct error error = {0};
+    struct error error = {};
     int code = 0;
     struct run run = {.zmq_context = context,
                       .progress.process_tag = endpoints_tag_of(entropy_draw_u64()),
@@ -239,7 +239,7 @@ static int serve_once(void *context, struct starting *starting, const char *vers
     start_log_start(settings, version);
     // Lock the directory first: "directory in use" explains more than "port in use".
     run.engine = engine_open(starting, &run.progress, &code, &error);
-    if (run.engine == NULL) {
+    if (run.engine == nullptr) {
         return fail(&error, code);
     }
     code = ENGINE_EXIT_DIRECTORY;
@@ -275,10 +275,10 @@ static int serve_in_context(struct starting *starting,
                             const struct settings *settings,
                             const char *version)
 {
-    struct error error = {0};
+    struct error error = {};
     void *context =
         resources_open_context(resources_count_needs(settings).io_threads, &error);
-    if (context == NULL) {
+    if (context == nullptr) {
         return fail(&error, ENGINE_EXIT_OS_ERROR);
     }
     int code = self_test_libzmq(context, &error)
@@ -292,7 +292,7 @@ static int serve_in_context(struct starting *starting,
 
 static int serve(const struct settings *settings, const char *version)
 {
-    struct error error = {0};
+    struct error error = {};
     struct resource_needs needs = resources_count_needs(settings);
     if (!resources_raise_open_files(needs.open_files, &error) ||
         !resources_try_threads(needs.threads, &error)) {
@@ -315,7 +315,7 @@ static int serve(const struct settings *settings, const char *version)
     }
     peer_tcp_tune_dialers();
     // The node restarts in place, for example as a learner on a stale directory (M1).
-    struct starting starting = {0};
+    struct starting starting = {};
     int code = ENGINE_EXIT_AGAIN;
     while (code == ENGINE_EXIT_AGAIN) {
         code = serve_in_context(&starting, settings, version);
@@ -344,13 +344,13 @@ static bool open_keyring(struct settings *settings, struct error *out_error)
         return check_without_secret(settings, out_error);
     }
     settings->keyring = keyring_open(secret, out_error);
-    return settings->keyring != NULL;
+    return settings->keyring != nullptr;
 }
 
 int server_run(const struct settings *settings, const char *version)
 {
     struct settings current = *settings;
-    struct error error = {0};
+    struct error error = {};
     pid_cache_start();
     log_set_level((enum log_level)settings->log_level);
     if (!open_keyring(&current, &error)) {
@@ -376,7 +376,7 @@ bool server_was_removed(void)
 int server_check_files(const struct settings *settings)
 {
     struct settings current = *settings;
-    struct error error = {0};
+    struct error error = {};
     int code = EXIT_CONFIGURATION;
     log_set_level(LOG_LEVEL_WARN);
     bool is_usable =

@@ -53,7 +53,7 @@ static void expect(bool holds, const char *text)
 
 static bool write_file(const struct files *files, const char *name, enum age age)
 {
-    alignas(FILES_ALIGN_BYTES) char page[FILES_ALIGN_BYTES] = {0};
+    alignas(FILES_ALIGN_BYTES) char page[FILES_ALIGN_BYTES] = {};
     (void)snprintf(page, sizeof page, "%s", TEXTS[age]);
     int handle = files->open_file(files->context, name, true);
     if (handle < 0) {
@@ -127,11 +127,11 @@ static bool fill(const struct files *stage, void *context, struct error *out_why
 static bool replace(void)
 {
     struct datadir_change change = {.fate = procedure->fate,
-                                    .fill = procedure->result == NEW ? fill : NULL};
-    struct error why = {0};
+                                    .fill = procedure->result == NEW ? fill : nullptr};
+    struct error why = {};
     bool is_done = datadir_replace(&top, &change, &why);
     EXPECT(is_done || why.text[0] != '\0');
-    EXPECT(!is_done || procedure->kept == NULL ||
+    EXPECT(!is_done || procedure->kept == nullptr ||
            strcmp(change.kept.text, procedure->kept) == 0);
     return is_done;
 }
@@ -160,10 +160,10 @@ static bool sweep(enum age age, size_t count, const char *from, const char *to)
         char source[FILES_NAME_BYTES];
         char target[FILES_NAME_BYTES];
         (void)snprintf(source, sizeof source, "%s%s", from, FILES[age][i]);
-        (void)snprintf(target, sizeof target, "%s%s", to != NULL ? to : "",
+        (void)snprintf(target, sizeof target, "%s%s", to != nullptr ? to : "",
                        FILES[age][i]);
-        if ((to != NULL ? top.rename_file(top.context, source, target)
-                        : top.remove_file(top.context, source)) != 0) {
+        if ((to != nullptr ? top.rename_file(top.context, source, target)
+                           : top.remove_file(top.context, source)) != 0) {
             return false;
         }
     }
@@ -198,14 +198,15 @@ static bool note_restoring(void)
 
 static bool restore_as_released(void)
 {
-    return note_restoring() && sweep(OLD, NODE_FILES, "", NULL) && write_node(&top, NEW);
+    return note_restoring() && sweep(OLD, NODE_FILES, "", nullptr) &&
+           write_node(&top, NEW);
 }
 
 static bool write_successor(void)
 {
     struct files stage;
     struct superblock_file file;
-    struct superblock superblock = {0};
+    struct superblock superblock = {};
     if (!make("rejoining") || top.open_inside(top.context, "rejoining", &stage) != 0) {
         return false;
     }
@@ -228,7 +229,7 @@ static bool rejoin_as_released(void)
            move("rejoin-admitted", "rejoin-moving") &&
            sweep(NEW, NODE_FILES, "rejoin-moving/", "") &&
            top.remove_directory(top.context, "rejoin-moving") == 0 && sync_top() &&
-           (drops ? sweep(OLD, NODE_FILES, "rejoin-dropped/", NULL)
+           (drops ? sweep(OLD, NODE_FILES, "rejoin-dropped/", nullptr)
                   : move("rejoin-old", procedure->kept));
 }
 
@@ -283,10 +284,10 @@ static enum age check_settled(bool may_keep)
     EXPECT(read_node("") == age);
     EXPECT(age == OLD || age == procedure->result);
     EXPECT(datadir_list(&top, &found) == 0);
-    EXPECT(memchr(found.has, true, PARTS_UNSETTLED) == NULL);
+    EXPECT(memchr(found.has, true, PARTS_UNSETTLED) == nullptr);
     EXPECT(found.kept[KEPT_RECOVERY] <= 2 && found.kept[KEPT_REJOIN] <= 1);
     for (size_t i = 0; i < 2; i++) {
-        bool must_keep = age != OLD && procedure->kept != NULL &&
+        bool must_keep = age != OLD && procedure->kept != nullptr &&
                          strcmp(procedure->kept, PLACES[i]) == 0;
         enum age kept = read_node(PLACES[i]);
         EXPECT(kept == (must_keep ? OLD : NOTHING) || (may_keep && kept == OLD));
@@ -401,5 +402,5 @@ int main(void)
         tests[1 + i] = (struct CMUnitTest){procedures[i].name, search,
                                            .initial_state = &procedures[i]};
     }
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

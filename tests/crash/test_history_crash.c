@@ -67,7 +67,7 @@ static struct operation draw_operation(uint64_t *seed)
         view_of(noise + draw_below(seed, 999), draw_below(seed, kind == 2 ? 5000 : 50));
     operation.ttl_ms = kind == 3 ? 1 + draw_below(seed, 1000) : 0;
     operation.lease = kind == 4 ? LEASE : 0;
-    operation.owner = view_of_text(kind == 5 ? "a" : NULL);
+    operation.owner = view_of_text(kind == 5 ? "a" : nullptr);
     return operation;
 }
 

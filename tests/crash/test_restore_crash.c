@@ -42,7 +42,7 @@ static struct backup make_backup(void)
 static bool replace(void)
 {
     struct backup backup = make_backup();
-    struct error why = {0};
+    struct error why = {};
     int code =
         restore_replace(&SETTINGS, &fixture->files, &backup, &ORDER, INCARNATION, &why);
     assert_true(code == 0 || why.text[0] != '\0');
@@ -54,10 +54,10 @@ static bool write_offline(void)
 {
     struct backup backup = make_backup();
     const struct source_note note = {PREDECESSOR, .backup = source};
-    struct error why = {0};
+    struct error why = {};
     beginning_prepare(backup.kv, &backup.head, "",
                       (struct origin_loss){.jump = ORDER.jump});
-    int code = restore_write(&fixture->files, &backup, &note, INCARNATION, NULL, &why);
+    int code = restore_write(&fixture->files, &backup, &note, INCARNATION, nullptr, &why);
     assert_true(code == 0 || why.text[0] != '\0');
     backup_fini(&backup);
     return code == 0;
@@ -81,7 +81,7 @@ static enum outcome start(bool is_ordered)
     struct wal_recovery recovery;
     struct source_note note;
     struct error text;
-    struct wal *wal = NULL;
+    struct wal *wal = nullptr;
     assert_int_equal(datadir_settle(files, &(struct datadir_name){}), 0);
     if (wal_open(&wal, files, &fixture->settings, &recovery) != WAL_OK) {
         assert_non_null(strstr(recovery.message, "did not finish"));
@@ -146,7 +146,7 @@ static void search(bool (*run)(void), uint32_t counts[OUTCOMES])
 
 static void an_order_leaves_the_whole_backup_or_nothing(void **state)
 {
-    uint32_t counts[OUTCOMES] = {0};
+    uint32_t counts[OUTCOMES] = {};
     fixture = *state;
     assert_int_equal(start(true), EMPTY);
     search(replace, counts);
@@ -156,7 +156,7 @@ static void an_order_leaves_the_whole_backup_or_nothing(void **state)
 
 static void an_unfinished_offline_restore_is_refused_and_can_be_repeated(void **state)
 {
-    uint32_t counts[OUTCOMES] = {0};
+    uint32_t counts[OUTCOMES] = {};
     fixture = *state;
     search(write_offline, counts);
     assert_true(counts[REFUSED] > 0 && counts[RESTORED] > 0);
@@ -201,5 +201,5 @@ int main(void)
         TEST(the_source_note_names_a_backup_or_a_recovery),
         TEST(a_restored_cluster_succeeds_that_of_its_backup),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -54,7 +54,7 @@ static bool give(struct run *run, const struct snapshot_order *order)
 static bool save(struct run *run)
 {
     const struct twin *twin = run->log->twin;
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     struct snapshot_order order = {.kind = ORDER_BEGIN, .slot = twin->base.slot};
     apply_to(run->kv, twin->base.slot);
     bool is_going = give(run, &order);
@@ -307,5 +307,5 @@ int main(void)
         cmocka_unit_test(no_crash_costs_a_node_its_state_or_its_space),
         cmocka_unit_test(a_full_log_begins_anew_after_a_peers_snapshot),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -28,7 +28,7 @@ static void run(uint32_t seconds)
         nodes_run(nodes, 1000);
         do {
             times_file_tick(&engine, nodes->now_ms);
-        } while (engine.times_file.writer.task != NULL && sched_yield() == 0);
+        } while (engine.times_file.writer.task != nullptr && sched_yield() == 0);
     }
 }
 
@@ -110,5 +110,5 @@ int main(void)
         cmocka_unit_test(a_crash_at_any_call_of_a_save_keeps_the_earlier_times),
         cmocka_unit_test(a_failed_save_is_repeated_and_idle_seconds_survive),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

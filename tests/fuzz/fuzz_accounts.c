@@ -18,7 +18,7 @@ static void take_change(struct kv *kv, struct cs_view value)
                                     .generation = GENERATION_ANY};
     struct auth_change change;
     struct response response;
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     bool is_valid = auth_change_unpack(value, &change);
     auth_change_pack(&packed, &change);
     CHECK(!is_valid || view_compare(view_of_buffer(&packed), value) == 0);
@@ -30,13 +30,13 @@ static void take_change(struct kv *kv, struct cs_view value)
 
 static void check_saved(struct kv *kv)
 {
-    struct cs_buffer records = {0};
-    struct kv *loaded = NULL;
+    struct cs_buffer records = {};
+    struct kv *loaded = nullptr;
     kv_save_begin(kv, &records);
     CHECK(kv_save_next(kv, SIZE_MAX) == KV_SAVE_DONE);
     struct kv_load *load = kv_load_begin();
     (void)kv_load_records(load, view_of_buffer(&records));
-    CHECK(kv_load_end(&load, &loaded) == NULL && kv_bytes(loaded) == kv_bytes(kv));
+    CHECK(kv_load_end(&load, &loaded) == nullptr && kv_bytes(loaded) == kv_bytes(kv));
     kv_destroy(&loaded);
     buffer_fini(&records);
 }

@@ -34,15 +34,16 @@ static bool read_words(struct cs_view input,
                        struct error *out_error)
 {
     static char text[TEXT_BYTES];
-    char *lists[2][WORDS_MAX + 1] = {0};
-    size_t counts[2] = {0};
-    char *rest = NULL;
+    char *lists[2][WORDS_MAX + 1] = {};
+    size_t counts[2] = {};
+    char *rest = nullptr;
     (void)snprintf(text, sizeof text, "%.*s", (int)input.bytes, (const char *)input.data);
-    if (strstr(text, "config-file") != NULL || strstr(text, "CONFIG_FILE") != NULL) {
+    if (strstr(text, "config-file") != nullptr ||
+        strstr(text, "CONFIG_FILE") != nullptr) {
         return error_set(out_error, "no real file is read");
     }
-    for (char *word = strtok_r(text, "\n", &rest); word != NULL;
-         word = strtok_r(NULL, "\n", &rest)) {
+    for (char *word = strtok_r(text, "\n", &rest); word != nullptr;
+         word = strtok_r(nullptr, "\n", &rest)) {
         bool is_variable = word[0] >= 'A' && word[0] <= 'Z';
         if (counts[is_variable] < WORDS_MAX) {
             lists[is_variable][counts[is_variable]++] = word;
@@ -62,8 +63,8 @@ static void check_settings(const struct settings *settings)
         CHECK(!etcd->listeners[i].is_tls || settings->tls_key[0] != '\0');
     }
     CHECK(!etcd->tls.names_accounts || settings->tls_client_ca[0] != '\0');
-    bool has_https = strstr(etcd->peer_urls, "https://") != NULL ||
-                     strstr(etcd->initial_cluster, "https://") != NULL;
+    bool has_https = strstr(etcd->peer_urls, "https://") != nullptr ||
+                     strstr(etcd->initial_cluster, "https://") != nullptr;
     CHECK(!has_https || etcd->peer_secret[0] != '\0' || etcd->is_peer_anonymous);
 }
 
@@ -72,7 +73,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     static struct as_etcd_raw_settings given;
     static struct settings settings;
     const struct settings_source source = {.as_etcd = &given};
-    struct error error = {0};
+    struct error error = {};
     log_set_level(LOG_LEVEL_ERROR);
     memset(&given, 0, sizeof given);
     bool is_read = bytes > 0 && data[0] == '-'

@@ -8,7 +8,7 @@
 
 #include "protocol/wire/bootstrap.h"
 
-#define ENDS(field) CHECK(memchr(field, '\0', sizeof(field)) != NULL)
+#define ENDS(field) CHECK(memchr(field, '\0', sizeof(field)) != nullptr)
 
 /* Frees both. */
 static void assert_same(struct cs_buffer *left, struct cs_buffer *right)
@@ -23,8 +23,8 @@ static void try_order(struct cs_view text)
 {
     struct bootstrap_order order;
     struct bootstrap_order again;
-    struct cs_buffer packed = {0};
-    struct cs_buffer repacked = {0};
+    struct cs_buffer packed = {};
+    struct cs_buffer repacked = {};
     if (!bootstrap_unpack_order(text, &order)) {
         return;
     }
@@ -35,7 +35,7 @@ static void try_order(struct cs_view text)
     ENDS(order.cluster);
     ENDS(order.given_up);
     CHECK(!bootstrap_lists(order.given_up, order.survivor) ||
-          strstr(order.given_up, order.survivor) != NULL);
+          strstr(order.given_up, order.survivor) != nullptr);
     bootstrap_pack_order(&order, &packed);
     CHECK(bootstrap_unpack_order(view_of_buffer(&packed), &again));
     bootstrap_pack_order(&again, &repacked);
@@ -46,8 +46,8 @@ static void try_report(struct cs_view text)
 {
     struct bootstrap_report report;
     struct bootstrap_report again;
-    struct cs_buffer packed = {0};
-    struct cs_buffer repacked = {0};
+    struct cs_buffer packed = {};
+    struct cs_buffer repacked = {};
     if (!bootstrap_unpack_report(text, &report)) {
         return;
     }

@@ -15,9 +15,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct input input = input_over(data, bytes);
     size_t piece_bytes = 1 + (size_t)input_take_byte(&input);
     struct cs_view body = input_rest(&input);
-    struct chunks chunks = {0};
-    struct cs_buffer decoded = {0};
-    struct cs_buffer expected = {0};
+    struct chunks chunks = {};
+    struct cs_buffer decoded = {};
+    struct cs_buffer expected = {};
     size_t at = 0;
     while (at < body.bytes && chunks.state < CHUNKS_DONE) {
         size_t part = body.bytes - at < piece_bytes ? body.bytes - at : piece_bytes;

@@ -43,9 +43,10 @@ static bool match(const regex_t *pattern, const char *text, uint8_t *out_hash)
     for (size_t i = 0; i < sizeof secret; i++) {
         const char *at = text + found[2].rm_so + 2 * i;
         const char digits[] = {at[0], at[1], '\0'};
-        secret[i] = (uint8_t)strtoul(digits, NULL, 16);
+        secret[i] = (uint8_t)strtoul(digits, nullptr, 16);
     }
-    CHECK(EVP_Digest(secret, sizeof secret, out_hash, NULL, EVP_sha256(), NULL) == 1);
+    CHECK(EVP_Digest(secret, sizeof secret, out_hash, nullptr, EVP_sha256(), nullptr) ==
+          1);
     return true;
 }
 
@@ -70,7 +71,7 @@ static bool find_hash(struct cs_view field, uint8_t *out_hash)
         CHECK(regcomp(&basic, "^[^:]*:" TOKEN, REG_EXTENDED) == 0);
         is_compiled = true;
     }
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     size_t skipped = strlen("basic ");
     bool is_basic = field.bytes > skipped &&
                     strncasecmp((const char *)field.data, "basic ", skipped) == 0;
@@ -101,8 +102,8 @@ static void check_refusal(const struct refusal *refusal)
 
 static void check(const struct http_request *request, enum settings_security security)
 {
-    struct credential credential = {0};
-    struct refusal refusal = {0};
+    struct credential credential = {};
+    struct refusal refusal = {};
     uint8_t hash[CREDENTIAL_BYTES];
     bool has_token = false;
     for (size_t i = 0; i < request->field_count; i++) {
@@ -127,8 +128,8 @@ static void check(const struct http_request *request, enum settings_security sec
 
 static void check_as_cookies(struct http_request request, struct http_field *fields)
 {
-    struct credential credential = {0};
-    struct refusal refusal = {0};
+    struct credential credential = {};
+    struct refusal refusal = {};
     for (size_t i = 0; i < request.field_count; i++) {
         fields[i].name = view_of_text(i == 1 ? "X-Consens-Masked" : "Cookie");
     }
@@ -144,13 +145,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct input input = input_over(data, bytes);
     uint8_t flags = input_take_byte(&input);
     struct cs_view lines = input_rest(&input);
-    struct cs_view line = {0};
+    struct cs_view line = {};
     struct http_field fields[FIELDS_MAX];
-    struct refusal refusal = {0};
+    struct refusal refusal = {};
     struct http_request request = {
         .fields = fields,
         .is_tls = (flags & IS_PLAIN) == 0,
-        .client_name = view_of_text((flags & HAS_CERTIFICATE) != 0 ? "ann" : NULL)};
+        .client_name = view_of_text((flags & HAS_CERTIFICATE) != 0 ? "ann" : nullptr)};
     if (text_take_part(&lines, '\n', &line) && !credential_check_query(line, &refusal)) {
         check_refusal(&refusal);
     }

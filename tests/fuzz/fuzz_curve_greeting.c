@@ -44,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct input input = input_over(data, bytes);
     size_t piece_bytes = 1 + input_take_below(&input, PIECE_BYTES_MAX);
     const struct cs_view all = view_of(input.at, input.left_bytes);
-    struct curve_greeting opening = {0};
+    struct curve_greeting opening = {};
     while (input.left_bytes > 0) {
         curve_greeting_feed(&opening, input_take(&input, piece_bytes));
     }

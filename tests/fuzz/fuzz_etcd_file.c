@@ -53,13 +53,13 @@ static uint64_t write_file(int descriptor, struct input *input)
 
 static void check_state(struct kv *kv, const struct survey *survey)
 {
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     struct kv_load *load = kv_load_begin();
-    struct kv *loaded = NULL;
+    struct kv *loaded = nullptr;
     kv_save_begin(kv, &records);
     CHECK(kv_save_next(kv, SIZE_MAX) == KV_SAVE_DONE);
     (void)kv_load_records(load, view_of_buffer(&records));
-    CHECK(kv_load_end(&load, &loaded) == NULL);
+    CHECK(kv_load_end(&load, &loaded) == nullptr);
     CHECK(kv_digest(loaded).low == kv_digest(kv).low);
     CHECK(kv_item_count(loaded) == survey->keys &&
           kv_bytes(loaded) == survey->state_bytes);
@@ -77,18 +77,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct input input = input_over(data, bytes);
     struct bolt bolt;
     struct cs_digest digest;
-    struct kv *kv = NULL;
+    struct kv *kv = nullptr;
     int descriptor = memfd_create("etcd.db", MFD_CLOEXEC);
     CHECK(descriptor >= 0);
     memset(surveys, 0, sizeof surveys);
     if (bolt_open(&bolt, descriptor, write_file(descriptor, &input))) {
         struct bolt twin = bolt;
-        kv = etcd_import(&bolt, &LIMITS, NULL, &surveys[0], &digest);
-        bool fits = etcd_survey(&twin, &LIMITS, NULL, &surveys[1]) &&
+        kv = etcd_import(&bolt, &LIMITS, nullptr, &surveys[0], &digest);
+        bool fits = etcd_survey(&twin, &LIMITS, nullptr, &surveys[1]) &&
                     surveys[1].misfit_count == 0;
-        CHECK(fits == (kv != NULL));
+        CHECK(fits == (kv != nullptr));
     }
-    if (kv != NULL) {
+    if (kv != nullptr) {
         check_state(kv, &surveys[0]);
     } else {
         CHECK(bytes > 0 && (bolt.why.text[0] != '\0' || surveys[0].listed_count > 0));

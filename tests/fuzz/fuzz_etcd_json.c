@@ -17,17 +17,17 @@ static const ProtobufCMessageDescriptor *const types[] = {
 
 static void check_round_trip(const ProtobufCMessage *message, struct arena *arena)
 {
-    struct cs_buffer text = {0};
-    struct cs_buffer before = {0};
-    struct cs_buffer after = {0};
+    struct cs_buffer text = {};
+    struct cs_buffer before = {};
+    struct cs_buffer after = {};
     struct error error;
     struct json json = json_over(&text);
-    json_put_message(&json, NULL, message);
-    CHECK(memchr(text.data, '\n', text.bytes) == NULL);
+    json_put_message(&json, nullptr, message);
+    CHECK(memchr(text.data, '\n', text.bytes) == nullptr);
     struct cs_view rest = view_of_buffer(&text);
     const ProtobufCMessage *again =
         json_take_message(message->descriptor, &rest, arena, &error);
-    CHECK(again != NULL && rest.bytes == 0);
+    CHECK(again != nullptr && rest.bytes == 0);
     message_pack(&before, message);
     message_pack(&after, again);
     CHECK(view_compare(view_of_buffer(&before), view_of_buffer(&after)) == 0);
@@ -42,13 +42,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     uint32_t type = input_take_below(&input, sizeof types / sizeof types[0]);
     struct cs_view rest = input_rest(&input);
     while (json_has_message(rest)) {
-        struct arena arena = {0};
-        struct error error = {0};
+        struct arena arena = {};
+        struct error error = {};
         size_t left_bytes = rest.bytes;
         const ProtobufCMessage *message =
             json_take_message(types[type], &rest, &arena, &error);
-        CHECK(rest.bytes < left_bytes && (message != NULL || error.text[0] != '\0'));
-        if (message != NULL) {
+        CHECK(rest.bytes < left_bytes && (message != nullptr || error.text[0] != '\0'));
+        if (message != nullptr) {
             check_round_trip(message, &arena);
         }
         arena_fini(&arena);

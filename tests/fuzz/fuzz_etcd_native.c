@@ -51,7 +51,8 @@ static void add_record(const struct state_record *record)
         return;
     }
     CHECK(kv_record_take_item(record, &item));
-    struct sample *row = add_row(0, item.modified_revision, etcd_pack_item(&item, NULL));
+    struct sample *row =
+        add_row(0, item.modified_revision, etcd_pack_item(&item, nullptr));
     (void)etcd_pack_item(&item, row->value);
     if (record->type == KV_RECORD_EXPIRING) {
         row = add_row(NATIVE_BUCKET_TERMS, item.modified_revision,
@@ -70,7 +71,7 @@ static struct cs_digest make_rows(void)
         {.number = OP_PUT, .key = view_of_text("c"), .owner = view_of_text("a")}};
     struct kv *kv = kv_new();
     struct response response;
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     struct state_record record;
     kv_raise_level(kv, LEVEL_OWN);
     for (size_t i = 0; i < sizeof puts / sizeof puts[0]; i++) {
@@ -127,8 +128,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
     struct cs_digest digest = make_rows();
-    struct builder builder = {0};
-    struct progress_bar progress = {0};
+    struct builder builder = {};
+    struct progress_bar progress = {};
     struct snapshot_head head;
     struct bolt bolt;
     int descriptor = memfd_create("etcd.db", MFD_CLOEXEC);
@@ -136,15 +137,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     while (input.left_bytes > 0) {
         edit_row(&input);
     }
-    builder_begin(&builder, 0, NULL, NULL);
+    builder_begin(&builder, 0, nullptr, nullptr);
     build(&builder);
     builder_begin(&builder, builder.page_count, write_bytes, &descriptor);
     build(&builder);
     CHECK(bolt_open(&bolt, descriptor, builder.page_count * BUILDER_PAGE_BYTES));
     CHECK(native_bucket_is_valid(&bolt));
     struct kv *kv = native_bucket_load(&bolt, &progress, &head);
-    CHECK(kv != NULL ? kv_digest(kv).low == digest.low
-                     : bytes > 0 && bolt.why.text[0] != '\0');
+    CHECK(kv != nullptr ? kv_digest(kv).low == digest.low
+                        : bytes > 0 && bolt.why.text[0] != '\0');
     kv_destroy(&kv);
     builder_fini(&builder);
     CHECK(close(descriptor) == 0);

@@ -116,7 +116,7 @@ static void check_branches(const Pb__TxnRequest *txn,
                            uint64_t truths)
 {
     static struct operation selected[LIMIT_GUARDED_PARTS];
-    struct arena arena = {0};
+    struct arena arena = {};
     struct walk walk = {.truths = truths};
     struct cs_view branch = select_operations(&walk, branches, selected);
     const struct plan_outline outline = plan_outline(txn, plan, branch, &arena);
@@ -130,12 +130,12 @@ static void check_branches(const Pb__TxnRequest *txn,
 
 static void check_packing(const ProtobufCMessage *message, struct arena *arena)
 {
-    struct cs_buffer first = {0};
-    struct cs_buffer second = {0};
+    struct cs_buffer first = {};
+    struct cs_buffer second = {};
     struct error error;
     message_pack(&first, message);
     message = message_unpack(message->descriptor, view_of_buffer(&first), arena, &error);
-    CHECK(message != NULL);
+    CHECK(message != nullptr);
     message_pack(&second, message);
     CHECK(view_compare(view_of_buffer(&first), view_of_buffer(&second)) == 0);
     buffer_fini(&first);
@@ -150,14 +150,14 @@ check_plan(const Pb__TxnRequest *txn, struct arena *arena, uint64_t truths, size
     const enum deferred_scope scope =
         truths % 3 == 0 ? DEFERRED_ALL_POSSIBLE : DEFERRED_NAMED_REVISIONS;
     struct txn_plan plan;
-    struct cs_buffer packed = {0};
-    const char *reason = NULL;
+    struct cs_buffer packed = {};
+    const char *reason = nullptr;
     struct failure failure = plan_make(
         txn, (struct plan_terms){scope, .has_account = false}, arena, &plan, &packed);
     CHECK((failure.code == ETCD_OK) == (failure.text[0] == '\0'));
     if (failure.code == ETCD_OK) {
         CHECK(branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason));
-        CHECK(branches.guards != NULL);
+        CHECK(branches.guards != nullptr);
         if (bytes <= LIMIT_KEY_BYTES) { // otherwise a key may have been shortened
             check_branches(txn, &plan, &branches, truths);
         }
@@ -175,12 +175,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
     uint64_t truths = input_take_number(&input, 2);
-    struct arena arena = {0};
+    struct arena arena = {};
     struct error error = {""};
     const ProtobufCMessage *message =
         message_unpack(&pb__txn_request__descriptor, input_rest(&input), &arena, &error);
-    CHECK((message == NULL) == (error.text[0] != '\0'));
-    if (message != NULL) {
+    CHECK((message == nullptr) == (error.text[0] != '\0'));
+    if (message != nullptr) {
         check_packing(message, &arena);
         check_plan((const Pb__TxnRequest *)message, &arena, truths, bytes);
     }

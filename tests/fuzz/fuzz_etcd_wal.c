@@ -25,7 +25,7 @@ static void open_sample(void)
 {
     static FILE *database;
     database = tmpfile();
-    CHECK(database != NULL);
+    CHECK(database != nullptr);
     struct bolt_file file = bolt_file_begin(fileno(database), 512);
     CHECK(bolt_open(&bolt, file.descriptor, bolt_file_write_sample(&file, false)));
 }
@@ -33,15 +33,15 @@ static void open_sample(void)
 static void execute(const struct raft_log *log)
 {
     static struct survey survey;
-    struct takeover_state state = {NULL,    &bolt,
+    struct takeover_state state = {nullptr, &bolt,
                                    &survey, {1000, 100000, 0, UINT64_MAX},
                                    2,       &(struct takeover_alarm){.count = 0}};
     struct cs_digest digest;
     struct takeover_replay replay;
     memset(&survey, 0, sizeof survey);
-    state.kv = etcd_import(&bolt, &state.limits, NULL, &survey, &digest);
-    CHECK(state.kv != NULL);
-    CHECK(takeover_log_execute(log, &state, &replay) == NULL || replay.index != 0);
+    state.kv = etcd_import(&bolt, &state.limits, nullptr, &survey, &digest);
+    CHECK(state.kv != nullptr);
+    CHECK(takeover_log_execute(log, &state, &replay) == nullptr || replay.index != 0);
     CHECK(replay.committed_revision <= replay.revision);
     kv_destroy(&state.kv);
 }
@@ -49,11 +49,11 @@ static void execute(const struct raft_log *log)
 static uint64_t check_log(const struct raft_log *log)
 {
     static struct etcd_members members;
-    struct error why = {0};
+    struct error why = {};
     for (size_t i = 1; i < raft_log_count(log); i++) {
         CHECK(raft_log_entry(log, i - 1).index < raft_log_entry(log, i).index);
     }
-    struct cs_buffer file = {0};
+    struct cs_buffer file = {};
     (void)etcd_members_unpack_snap(view_of_buffer(&store));
     raft_file_encode_snap(&file, 1, "1=1", view_of_buffer(&store));
     struct etcd_snap snap = etcd_members_unpack_snap(view_of_buffer(&file));
@@ -88,7 +88,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct cs_view taken =
         input_take(&input, (size_t)3 * input_take_below(&input, EDITS_MAX));
     struct input edits = input_over(taken.data, taken.bytes);
-    struct raft_file file = {0};
+    struct raft_file file = {};
     uint64_t last = 0;
     if (bolt.descriptor == 0) {
         open_sample();

@@ -35,8 +35,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
     size_t piece_bytes = 1 + input_take_below(&input, PIECE_BYTES_MAX);
-    struct findings whole = {0};
-    struct findings pieces = {0};
+    struct findings whole = {};
+    struct findings pieces = {};
     if (input.left_bytes > 0) {
         feed(&whole, view_of(input.at, input.left_bytes));
     }

@@ -28,7 +28,7 @@ static void check_frames(struct cs_view out)
 static void check_bounds(const struct grpc_session *session)
 {
     const struct thread_state *thread_state = session->thread_state;
-    const struct stream *stream = NULL;
+    const struct stream *stream = nullptr;
     size_t reserved_bytes = 0;
     TAILQ_FOREACH(stream, &session->streams, siblings)
     {
@@ -69,7 +69,7 @@ take_step(struct grpc_session *session, struct input *input, struct cs_buffer *o
         break;
     }
     out->bytes = 0;
-    rig_settle(session, (step & STEP_UNREAD) != 0 ? NULL : out);
+    rig_settle(session, (step & STEP_UNREAD) != 0 ? nullptr : out);
     check_frames(view_of_buffer(out));
     check_bounds(session);
 }
@@ -77,7 +77,7 @@ take_step(struct grpc_session *session, struct input *input, struct cs_buffer *o
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     struct thread_state thread_state;
     log_set_level(LOG_LEVEL_ERROR);
     fake.is_secure = fake_json.is_secure = (input_take_byte(&input) & 1) != 0;

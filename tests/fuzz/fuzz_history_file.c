@@ -100,7 +100,7 @@ static struct kv_item find_next_item(const struct kv *kv, uint64_t position)
 {
     const struct history *history = kv_history(kv);
     struct cs_view key = history_key(history, position);
-    struct kv_item item = {0};
+    struct kv_item item = {};
     while (++position < history->end) {
         if (view_compare(history_key(history, position), key) == 0) {
             return history_read(history, position).old;

@@ -57,7 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     static struct join_listing listing;
     static struct address_book listed;
-    struct error error = {0};
+    struct error error = {};
     struct fetch_response response = fetch_parse(view_of(data, bytes));
     CHECK(response.head_bytes <= bytes);
     enum fetch_outcome outcome = join_read_listing(&response, &listing, &error);

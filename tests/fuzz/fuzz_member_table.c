@@ -7,13 +7,13 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
-    struct member_table table = {0};
-    struct member_table loaded = {0};
+    struct member_table table = {};
+    struct member_table loaded = {};
     struct cs_view value;
     while ((value = input_take(&input, input_take_byte(&input))).bytes > 0) {
         (void)member_table_apply(&table, value);
     }
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     struct state_record record;
     member_table_save(&table, &records);
     for (struct cs_view rest = view_of_buffer(&records);

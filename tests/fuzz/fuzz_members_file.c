@@ -20,7 +20,7 @@ enum { CHECKSUM_BYTES = 8, DISK_BYTES = 4 * MEMBERS_FILE_BYTES_MAX };
 
 static void check_text(const char *text, size_t capacity_bytes)
 {
-    CHECK(memchr(text, '\0', capacity_bytes) != NULL);
+    CHECK(memchr(text, '\0', capacity_bytes) != nullptr);
     for (; *text != '\0'; text++) {
         CHECK(*text > ' ' && *text <= '~' && *text != '"' && *text != '\\');
     }
@@ -58,7 +58,7 @@ static void load(struct cs_view content)
 {
     static struct sim_disk *disk;
     static struct address_book book;
-    if (disk == NULL) {
+    if (disk == nullptr) {
         disk = sim_disk_new(1, DISK_BYTES);
         log_set_level(LOG_LEVEL_ERROR); // each damaged file would log a warning
     }
@@ -66,7 +66,7 @@ static void load(struct cs_view content)
     sim_disk_set_capacity(disk, DISK_BYTES);
     const struct files files = sim_disk_files(disk);
     CHECK(content.bytes == 0 || members_file_write(&files, content) == 0);
-    struct members_writer store = {0};
+    struct members_writer store = {};
     members_writer_load(&store, &files, &book);
     if (store.newest.bytes == 0) {
         check_empty(&book);
@@ -81,7 +81,7 @@ static void load(struct cs_view content)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
-    struct cs_buffer content = {0};
+    struct cs_buffer content = {};
     bool adds_checksum = input_take_byte(&input) % 2 == 1;
     struct cs_view given = input_take(&input, MEMBERS_FILE_BYTES_MAX - CHECKSUM_BYTES);
     buffer_append(&content, given.data, given.bytes);

@@ -11,7 +11,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct node_report report;
-    struct cs_buffer again = {0};
+    struct cs_buffer again = {};
     if (node_report_unpack(view_of(data, bytes), &report)) {
         CHECK(strlen(report.release) < sizeof report.release);
         CHECK(strlen(report.obstacle) < sizeof report.obstacle);

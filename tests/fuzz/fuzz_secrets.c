@@ -42,7 +42,7 @@ static void check_message(const struct error *error)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     const struct cs_view text = view_of(data, bytes);
-    struct error error = {0};
+    struct error error = {};
     struct token token;
     if (token_parse(text, &token, &error)) {
         char again[TOKEN_TEXT_BYTES];

@@ -16,9 +16,9 @@
 
 static void load(struct cs_view given)
 {
-    struct timeline timeline = {0};
-    struct cs_buffer file = {0};
-    struct cs_buffer packed = {0};
+    struct timeline timeline = {};
+    struct cs_buffer file = {};
+    struct cs_buffer packed = {};
     store_u64(buffer_extend(&file, sizeof(uint64_t)),
               digest_64(given.data, given.bytes, 0));
     buffer_append(&file, given.data, given.bytes);

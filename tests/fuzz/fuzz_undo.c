@@ -61,7 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
                                      .as_of = kv_revision(kv),
                                      .is_confirmed = (flags & 1) != 0,
                                      .only_frees = (flags & 2) != 0};
-    struct cs_buffer page = {0};
+    struct cs_buffer page = {};
     bool has_more = false;
     uint64_t work = 0;
     CHECK(undo_plan(kv, &query, &page, &has_more, &work));

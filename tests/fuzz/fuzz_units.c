@@ -39,7 +39,7 @@ static void compile_forms(void)
 static double model_ms(const char *text)
 {
     double sum = 0;
-    for (char *unit = NULL; *text != '\0'; text = unit + strspn(unit, "mshd")) {
+    for (char *unit = nullptr; *text != '\0'; text = unit + strspn(unit, "mshd")) {
         double number = strtod(text, &unit);
         sum += number * (strncmp(unit, "ms", 2) == 0 ? 1
                          : *unit == 's'              ? 1e3
@@ -53,11 +53,11 @@ static double model_ms(const char *text)
 static double model_bytes(const char *text)
 {
     static const char UNITS[] = "kmgt";
-    char *unit = NULL;
+    char *unit = nullptr;
     double number = strtod(text, &unit);
-    const char *found = *unit != '\0' ? strchr(UNITS, tolower(*unit)) : NULL;
-    return found != NULL ? number * (double)(UINT64_C(1024) << (10 * (found - UNITS)))
-                         : number;
+    const char *found = *unit != '\0' ? strchr(UNITS, tolower(*unit)) : nullptr;
+    return found != nullptr ? number * (double)(UINT64_C(1024) << (10 * (found - UNITS)))
+                            : number;
 }
 
 static void compare(bool is_accepted, uint64_t value, double expected, double max)
@@ -82,16 +82,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     CHECK(!is_duration || (is_of_go && ms - ns / 1000000 <= 1));
 
     char text[DECIMAL_TEXT_BYTES_MAX + 1] = "";
-    if (bytes > 0 && bytes < sizeof text && memchr(data, '\0', bytes) == NULL) {
+    if (bytes > 0 && bytes < sizeof text && memchr(data, '\0', bytes) == nullptr) {
         memcpy(text, data, bytes);
     }
     compile_forms();
-    if (regexec(&duration_form, text, 0, NULL, 0) == 0) {
+    if (regexec(&duration_form, text, 0, nullptr, 0) == 0) {
         compare(is_duration, ms, model_ms(text), 0x1p64 / 1e6);
     } else {
         CHECK(!is_duration);
     }
-    if (regexec(&size_form, text, 0, NULL, 0) == 0 && text[strlen(text) - 1] != 'm') {
+    if (regexec(&size_form, text, 0, nullptr, 0) == 0 && text[strlen(text) - 1] != 'm') {
         compare(is_size, size, model_bytes(text), 0x1p64);
     } else {
         CHECK(!is_size);

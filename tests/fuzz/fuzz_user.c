@@ -38,7 +38,7 @@ static void check_same(const struct user *left, const struct user *right)
 static void check_user(const struct user *user)
 {
     static struct cs_buffer text;
-    struct users users = {0};
+    struct users users = {};
     CHECK(user->name.bytes >= 1 && user->name.bytes <= LIMIT_USER_NAME_BYTES);
     CHECK(!view_is_text(user->name, "root") && user->grant_count <= LIMIT_USER_GRANTS);
     CHECK(users_add(&users, user, 0) == CS_CREATED);
@@ -48,7 +48,7 @@ static void check_user(const struct user *user)
     text.bytes = 0;
     struct json json = json_over(&text);
     user_put_json(&json, user);
-    CHECK(memchr(text.data, '\n', text.bytes) == NULL);
+    CHECK(memchr(text.data, '\n', text.bytes) == nullptr);
 }
 
 static void take_record(struct cs_view name, struct cs_view value)
@@ -75,7 +75,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     uint32_t form = input_take_below(&input, 3);
     struct cs_view name = input_take(&input, input_take_byte(&input));
     struct cs_view rest = input_rest(&input);
-    struct error error = {0};
+    struct error error = {};
     struct user user;
     if (form == 2) {
         take_record(name, rest);

@@ -44,7 +44,7 @@ static bool is_same(const struct paxos_config *left, const struct paxos_config *
 static const struct paxos_message *received(const struct monitor *monitor, uint32_t type)
 {
     const struct paxos_message *message = monitor->message;
-    return message != NULL && message->type == type ? message : NULL;
+    return message != nullptr && message->type == type ? message : nullptr;
 }
 
 /* ---- the proposer ---- */
@@ -67,7 +67,8 @@ bool spec_roster_may_change(const struct monitor *monitor)
 static const struct paxos_config *config_of(const struct monitor *monitor,
                                             const struct paxos_promise *best)
 {
-    return best != NULL && best->config.generation > 0 ? &best->config : &monitor->config;
+    return best != nullptr && best->config.generation > 0 ? &best->config
+                                                          : &monitor->config;
 }
 
 /* Z5: directories count, not seats. A proposer without a vote has no quorum (Z2). */
@@ -106,7 +107,8 @@ void spec_roster_judge_leading(struct monitor *monitor, const struct paxos_promi
     if (is_same(before, after)) {
         return;
     }
-    struct paxos_ballot accepted = best != NULL ? best->accepted : monitor->view.accepted;
+    struct paxos_ballot accepted =
+        best != nullptr ? best->accepted : monitor->view.accepted;
     struct paxos_ballot parent = monitor->roster.parent;
     EXPECT(monitor, RULE_Z4, parent.round != 0 && ballot_equal(parent, accepted),
            "changes the Config of the best log, of %s; its own settled ballot was %s",
@@ -158,7 +160,7 @@ static void judge_arrival(struct monitor *monitor)
     const struct paxos_config *after = monitor->step->config;
     const struct paxos_message *message = received(monitor, PAXOS_CONFIG);
     bool is_admitted =
-        message != NULL && message->config_message.is_settled != 0 &&
+        message != nullptr && message->config_message.is_settled != 0 &&
         is_same(after, &message->config_message.config) &&
         is_listed(after, monitor->settings.member_index, monitor->settings.incarnation) &&
         monitor->step->effects->persist.kind == PAXOS_PERSIST_CONFIG;
@@ -222,11 +224,11 @@ static void judge_latest(struct monitor *monitor)
     const struct paxos_message *promise = received(monitor, PAXOS_PROMISE);
     struct model_roster *model = &monitor->roster;
     bool is_heard = false;
-    if (roster != NULL || promise != NULL) {
+    if (roster != nullptr || promise != nullptr) {
         struct paxos_ballot ballot =
-            roster != NULL ? roster->ballot : promise->promise.accepted;
+            roster != nullptr ? roster->ballot : promise->promise.accepted;
         const struct paxos_config *config =
-            roster != NULL ? &roster->config_message.config : &promise->promise.config;
+            roster != nullptr ? &roster->config_message.config : &promise->promise.config;
         is_heard = is_same(config, step->latest) && ballot.round != 0 &&
                    (step->config->is_joining != 0 ||
                     ballot_order(ballot, monitor->view.accepted) > 0);
@@ -256,7 +258,7 @@ static void judge_leaving(struct monitor *monitor)
     const struct paxos_message *message = received(monitor, PAXOS_CONFIG);
     uint32_t halt = monitor->step->effects->halt;
     bool is_proved =
-        message != NULL && message->config_message.is_settled != 0 &&
+        message != nullptr && message->config_message.is_settled != 0 &&
         !is_listed(&message->config_message.config, monitor->settings.member_index,
                    monitor->settings.incarnation) &&
         (monitor->step->config->is_joining != 0 ||
@@ -273,7 +275,7 @@ void spec_roster_judge(struct monitor *monitor)
     const struct monitor_step *step = monitor->step;
     if (spec_election_takes_over(monitor)) {
         monitor->roster.parent =
-            is_settled(monitor) ? monitor->view.accepted : (struct paxos_ballot){0};
+            is_settled(monitor) ? monitor->view.accepted : (struct paxos_ballot){};
     }
     judge_latest(monitor);
     judge_leaving(monitor);

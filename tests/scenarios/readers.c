@@ -29,7 +29,7 @@ void readers_note_proposal(struct world *world, int at, cs_slot slot)
     if (world->history.is_on) {
         const struct lincheck_operation put = {
             .kind = LINCHECK_PUT,
-            .client = (uint32_t)(world->origin != NULL ? *world->origin : at),
+            .client = (uint32_t)(world->origin != nullptr ? *world->origin : at),
             .invoked = world->now_ms,
             .value = value_at(&world->processes[at], slot),
         };

@@ -84,7 +84,7 @@ static const struct queued_line *find_oldest(const struct audit_log *log)
 {
     return log->written_count < log->queued_count
                ? &log->lines[log->written_count % LINES_MAX]
-               : NULL;
+               : nullptr;
 }
 
 static void write_oldest(struct audit_log *log)
@@ -219,7 +219,8 @@ void auditing_take_line(void *context, const struct audit_line *line)
         take_order_line(port->world, port->node, line);
     }
     const char *field = strstr(line->text, FIELD);
-    uint64_t revision = field != NULL ? strtoull(field + strlen(FIELD), NULL, 10) : 0;
+    uint64_t revision =
+        field != nullptr ? strtoull(field + strlen(FIELD), nullptr, 10) : 0;
     judge_revision(port->world, port->node, minus(revision, 1));
     log->queued_revision = larger(log->queued_revision, revision);
     if (log->queued_count - log->written_count == LINES_MAX) {
@@ -233,7 +234,7 @@ cs_slot auditing_first_unwritten(void *context)
 {
     const struct port_context *port = context;
     const struct queued_line *oldest = find_oldest(&logs[port->node->index]);
-    return oldest != NULL ? oldest->slot : 0;
+    return oldest != nullptr ? oldest->slot : 0;
 }
 
 struct audit_backlog auditing_backlog(void *context)
@@ -249,7 +250,7 @@ void auditing_judge_turn(struct world *world, const struct node *node)
 {
     struct audit_log *log = &logs[node->index];
     const struct kv *kv = replica_state(node->replica);
-    const struct queued_line *oldest = NULL;
+    const struct queued_line *oldest = nullptr;
     if (!has_reader(world)) {
         return;
     }
@@ -257,13 +258,13 @@ void auditing_judge_turn(struct world *world, const struct node *node)
     if (kv_is_complete(kv) && !kv_is_applying(kv)) {
         judge_revision(world, node, kv_revision(kv));
     }
-    while ((oldest = find_oldest(log)) != NULL &&
+    while ((oldest = find_oldest(log)) != nullptr &&
            replica_now_ms(node->replica) >= oldest->queued_ms + READER_MS) {
         write_oldest(log);
     }
     log->written_slot =
         larger(log->written_slot,
-               oldest != NULL ? oldest->slot - 1 : replica_applied(node->replica));
+               oldest != nullptr ? oldest->slot - 1 : replica_applied(node->replica));
 }
 
 void auditing_judge_base(struct world *world, const struct node *node, cs_slot slot)
@@ -271,7 +272,7 @@ void auditing_judge_base(struct world *world, const struct node *node, cs_slot s
     const struct queued_line *oldest = find_oldest(&logs[node->index]);
     // A log without space waits for no line, and the node counts the lost ones.
     const bool has_space = !node->log.is_disk_full && !node->log.is_out_of_room;
-    if (oldest != NULL && oldest->slot <= slot && has_space &&
+    if (oldest != nullptr && oldest->slot <= slot && has_space &&
         replica_now_ms(node->replica) < oldest->queued_ms + GRACE_MS) {
         report_fail(world, "U30", node, oldest->slot, NO_BALLOT,
                     "the log drops a slot whose audit line is not written");

@@ -61,7 +61,7 @@ static bool is_same(const struct paxos_config *left, const struct paxos_config *
 static const struct ballot_fact *find_parent(const struct judge *judge,
                                              const struct ballot_fact *fact)
 {
-    const struct ballot_fact *parent = NULL;
+    const struct ballot_fact *parent = nullptr;
     for (size_t i = 0; i < judge->ballot_count; i++) {
         const struct ballot_fact *other = &judge->ballots[i];
         if (!other->is_leading || compare(other->ballot, fact->ballot) >= 0) {
@@ -71,7 +71,7 @@ static const struct ballot_fact *find_parent(const struct judge *judge,
             return fact;
         }
         if (other->ballot.node == fact->ballot.node &&
-            (parent == NULL || compare(parent->ballot, other->ballot) < 0)) {
+            (parent == nullptr || compare(parent->ballot, other->ballot) < 0)) {
             parent = other;
         }
     }
@@ -82,9 +82,9 @@ static void judge_change(struct world *world,
                          const struct ballot_fact *fact,
                          const struct ballot_fact *parent)
 {
-    if (parent == NULL || !parent->is_settled ||
+    if (parent == nullptr || !parent->is_settled ||
         parent->config.generation + 1 != fact->config.generation) {
-        report_fail(world, "Z4", NULL, 0, fact->ballot,
+        report_fail(world, "Z4", nullptr, 0, fact->ballot,
                     "generation %u follows no settled ballot of its leader",
                     fact->config.generation);
         return;
@@ -97,7 +97,7 @@ static void judge_change(struct world *world,
                                 configs_seats_of(&parent->config, member) == 0);
     }
     if (configs_count(changed) > (parent->config.generation > 0) || inherits) {
-        report_fail(world, "Z3", NULL, 0, fact->ballot,
+        report_fail(world, "Z3", nullptr, 0, fact->ballot,
                     "generation %u changes the seats %x, or a new directory has a vote",
                     fact->config.generation, changed);
     }
@@ -115,7 +115,7 @@ const struct ballot_fact *configs_note_leading(struct world *world,
     if (judge->settled.generation > 0 &&
         compare(judge->settled_ballot, fact->ballot) < 0 && !is_kept) {
         report_fail(
-            world, "Z2", NULL, 0, fact->ballot,
+            world, "Z2", nullptr, 0, fact->ballot,
             "leads with generation %u, though %u was settled with other members under %s",
             config->generation, judge->settled.generation,
             report_ballot(judge->settled_ballot));
@@ -123,7 +123,7 @@ const struct ballot_fact *configs_note_leading(struct world *world,
     const struct ballot_fact *parent =
         config->generation > 0 ? find_parent(judge, fact) : fact;
     if (parent == fact) {
-        return NULL;
+        return nullptr;
     }
     judge_change(world, fact, parent);
     return parent;
@@ -143,7 +143,7 @@ void configs_note_accepted(struct world *world,
     bool is_first = fact->config.generation == 0 && config->generation <= 1 &&
                     configs_differences(config, &fact->config) == 0;
     if (!is_first && !is_same(config, &fact->config)) {
-        report_fail(world, "Z1", NULL, 0, fact->ballot,
+        report_fail(world, "Z1", nullptr, 0, fact->ballot,
                     "seat %u accepts it with generation %u, not %u, or other members",
                     seat, config->generation, fact->config.generation);
     }

@@ -41,11 +41,11 @@ void connections_cut(struct sim_connections *connections,
 
 void connections_heal(struct sim_connections *connections)
 {
-    TRACE(connections->machines->world, NULL, "the links heal");
+    TRACE(connections->machines->world, nullptr, "the links heal");
     for (uint32_t from = 0; from < NODES_MAX; from++) {
         for (uint32_t to = 0; to < NODES_MAX; to++) {
             struct direction *direction = &connections->directions[from][to];
-            direction->outage = (struct outage){0};
+            direction->outage = (struct outage){};
             direction->bytes_per_s = 0;
         }
     }
@@ -122,7 +122,7 @@ uint64_t connections_transmit(struct sim_connections *connections,
 
 static bool runs(const struct machine *machine)
 {
-    return machine->replica != NULL &&
+    return machine->replica != nullptr &&
            machine->machines->world->now_us >= machine->paused_until_us;
 }
 
@@ -138,7 +138,8 @@ tend(struct sim_connections *connections, uint32_t from, uint32_t to, bool is_ur
     if (connection->lives[0] != sender->life) {
         *connection = (struct sim_connection){.lives = {sender->life}};
     }
-    bool is_orphan = receiver->replica == NULL || connection->lives[1] != receiver->life;
+    bool is_orphan =
+        receiver->replica == nullptr || connection->lives[1] != receiver->life;
     if (now_us < connection->until_us && !(connection->is_open && is_orphan)) {
         return false;
     }
@@ -159,7 +160,7 @@ tend(struct sim_connections *connections, uint32_t from, uint32_t to, bool is_ur
                                 .until_us = opens ? NEVER : now_us + pause_ms * MS,
                                 .lives = {sender->life, receiver->life}};
     if (was_open || opens) {
-        TRACE(connections->machines->world, NULL, "n%u to n%u %s, urgent=%d", from, to,
+        TRACE(connections->machines->world, nullptr, "n%u to n%u %s, urgent=%d", from, to,
               opens ? "opens" : "closes", is_urgent);
     }
     return was_open;

@@ -102,13 +102,13 @@ static void judge_write(struct world *world,
                         const struct response *response)
 {
     struct sim_etcd *etcd = &world->etcd;
-    const struct ledger_write *write = NULL;
+    const struct ledger_write *write = nullptr;
     uint64_t name = ledger_name(&call->request.command);
     uint32_t operation = call->request.command.op.number;
     enum cs_status status = response->result.status;
-    for (size_t i = 0; (write = ledger_write(&etcd->ledger, i)) != NULL; i++) {
+    for (size_t i = 0; (write = ledger_write(&etcd->ledger, i)) != nullptr; i++) {
         const struct model *state = ledger_state(&etcd->ledger, write->state);
-        if (write->name != name || write->slot <= call->chosen || state == NULL) {
+        if (write->name != name || write->slot <= call->chosen || state == nullptr) {
             continue;
         }
         etcd->wanted.bytes = 0;
@@ -136,24 +136,24 @@ void etcd_judge(struct world *world)
 {
     struct sim_etcd *etcd = &world->etcd;
     uint64_t names[ETCD_CALLS_MAX];
-    const struct ledger_write *write = NULL;
+    const struct ledger_write *write = nullptr;
     ledger_advance(world);
     etcd->got.bytes = etcd->wanted.bytes = 0;
     for (uint32_t i = 0; i < etcd->call_count; i++) {
         names[i] = ledger_name(&etcd->calls[i].request.command);
     }
-    for (size_t i = 0; (write = ledger_write(&etcd->ledger, i)) != NULL; i++) {
-        struct sim_etcd_call *blamed = NULL;
+    for (size_t i = 0; (write = ledger_write(&etcd->ledger, i)) != nullptr; i++) {
+        struct sim_etcd_call *blamed = nullptr;
         struct sim_etcd_call *call = etcd->calls;
         for (; call < etcd->calls + etcd->call_count; call++) {
             blamed = names[call - etcd->calls] == write->name ? call : blamed;
             if (blamed == call && call->is_logged && !call->is_refused) {
                 call->is_refused = true; // it explains only one write
-                blamed = NULL;
+                blamed = nullptr;
                 break;
             }
         }
-        if (blamed != NULL) {
+        if (blamed != nullptr) {
             etcd_fail(world, blamed, "I15", "it is in the log too often");
         }
     }
@@ -190,7 +190,7 @@ static bool judge_revision(struct world *world,
     const struct model *acked = ledger_state(&world->etcd.ledger, call->acked_state);
     uint64_t wanted = past.revision + past.preferred;
     uint64_t floor = is_local(call) ? 0 : call->acked_revision;
-    const bool is_judged = !is_local(call) && acked != NULL;
+    const bool is_judged = !is_local(call) && acked != nullptr;
     uint64_t mark = call->request.is_etcd && is_judged ? acked->mark : 0;
     uint64_t *sights = world->stats->etcd;
     enum cs_status status = response->result.status;
@@ -244,8 +244,8 @@ static void judge_state(struct world *world,
     if ((operation == OP_LEASE || operation == OP_LEASES) && index < call->acked_state) {
         index = call->acked_state;
     }
-    const struct model *state = NULL;
-    while ((state = ledger_state(&etcd->ledger, index++)) != NULL &&
+    const struct model *state = nullptr;
+    while ((state = ledger_state(&etcd->ledger, index++)) != nullptr &&
            state->revision == response->revision) {
         struct model copy = *state;
         etcd->wanted.bytes = 0;
@@ -327,7 +327,7 @@ static void judge_header(struct world *world,
     uint64_t revision = kv_revision(replica_state(node->replica));
     const struct model *state =
         ledger_state(ledger, ledger_find(ledger, revision + 1) - 1);
-    if (state == NULL || (state->announced >> node->seat & 1) == 0) {
+    if (state == nullptr || (state->announced >> node->seat & 1) == 0) {
         etcd_fail(world, call, "N3", "it is served before the node's URL is there");
     }
     if (response->cluster_id == 0 || response->term == 0 ||

@@ -157,7 +157,7 @@ static struct condition draw_condition(struct world *world)
     static const uint32_t WHATS[] = {
         CONDITION_VERSION, CONDITION_REVISION, CONDITION_CREATED, CONDITION_COUNT,
         CONDITION_VALUE,   CONDITION_NUMBER,   CONDITION_LEASE};
-    struct operation range = {0};
+    struct operation range = {};
     draw_range(world, FIRST_KEY, &range);
     struct condition condition = {.key = range.key, .end = range.end};
     condition.what = WHATS[draw_below(world, sizeof WHATS / sizeof *WHATS)];
@@ -191,7 +191,7 @@ static void draw_txn(struct world *world, struct sim_etcd_call *call, bool only_
         conditions[sizes[0].condition_count++] = draw_condition(world);
         branches.count += draw_one_in(world, 4) ? 0 : 1;
     }
-    struct guard guards[2] = {{0}, {.branch = 1}};
+    struct guard guards[2] = {{}, {.branch = 1}};
     bool may_both_run = false;
     if (draw_one_in(world, 2)) {
         uint64_t kind = draw_below(world, 4);
@@ -268,8 +268,9 @@ static void draw_watch(struct world *world, struct sim_etcd_call *call)
     struct sim_etcd *etcd = &world->etcd;
     struct request *request = &call->request;
     uint32_t *place = &etcd->watches[draw_below(world, ETCD_WATCHES)];
-    const struct sim_etcd_call *old = *place == 0 ? NULL : &etcd->calls[*place - 1];
-    if (old != NULL && !old->is_answered && world->nodes[old->node].life == old->life) {
+    const struct sim_etcd_call *old = *place == 0 ? nullptr : &etcd->calls[*place - 1];
+    if (old != nullptr && !old->is_answered &&
+        world->nodes[old->node].life == old->life) {
         const struct inbox_item cancel = {.kind = INBOX_REQUEST,
                                           .index = (uint32_t)old->request.ticket};
         (void)node_push(world, &world->nodes[old->node], &cancel);
@@ -284,7 +285,7 @@ static void draw_watch(struct world *world, struct sim_etcd_call *call)
     if (draw_one_in(world, 4)) {
         since = kv_compaction_mark(replica_state(world->nodes[call->node].replica));
         since = since > 1 ? since - 1 : 1;
-    } else if (old != NULL && old->known > 0 && draw_one_in(world, 2)) {
+    } else if (old != nullptr && old->known > 0 && draw_one_in(world, 2)) {
         request->command.op = old->request.command.op;
         since = old->known;
     }
@@ -353,7 +354,7 @@ void etcd_reset(struct world *world, uint64_t seed)
     ledger_reset(&etcd->ledger);
     etcd->call_count = 0;
     etcd->acked_state = 0;
-    etcd->next_page = (struct request){0};
+    etcd->next_page = (struct request){};
     memset(etcd->watches, 0, sizeof etcd->watches);
     memset(world->terms, 0, sizeof world->terms);
     plan(world);

@@ -21,7 +21,7 @@ static uint32_t changes_of(const struct world *world,
     const struct model *before = state_at(world, revision - 1);
     const struct model *after = state_at(world, revision);
     uint32_t keys = 0;
-    if (before == NULL || after == NULL) {
+    if (before == nullptr || after == nullptr) {
         return UINT32_MAX;
     }
     for (uint32_t key = 0; key < MODEL_KEYS; key++) {
@@ -46,12 +46,12 @@ has_gap(const struct world *world, const struct sim_etcd_call *watch, uint64_t r
 
 static bool was_mark(const struct ledger *ledger, uint64_t revision)
 {
-    const struct model *state = NULL;
+    const struct model *state = nullptr;
     size_t index = ledger_find(ledger, revision);
-    while ((state = ledger_state(ledger, index)) != NULL && state->mark < revision) {
+    while ((state = ledger_state(ledger, index)) != nullptr && state->mark < revision) {
         index++;
     }
-    return state != NULL && state->mark == revision;
+    return state != nullptr && state->mark == revision;
 }
 
 static bool wants_previous(const struct sim_etcd_call *watch)
@@ -77,7 +77,7 @@ static void describe_change(struct world *world,
     if (has_previous) {
         model_show_real(&previous, &etcd->got);
     }
-    if (before == NULL || after == NULL || key == MODEL_KEYS) {
+    if (before == nullptr || after == nullptr || key == MODEL_KEYS) {
         return;
     }
     model_show(after, key, true, is_etcd, &etcd->wanted);

@@ -24,7 +24,7 @@ fleet_member(struct fleet *fleet, const struct paxos_config *config, uint32_t se
             return machine;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 uint32_t fleet_intact(struct fleet *fleet, const struct paxos_config *config)
@@ -32,7 +32,7 @@ uint32_t fleet_intact(struct fleet *fleet, const struct paxos_config *config)
     uint32_t seats = 0;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const struct machine *member = fleet_member(fleet, config, seat);
-        seats |= (uint32_t)(member != NULL && fleet_host(fleet, member)->is_member)
+        seats |= (uint32_t)(member != nullptr && fleet_host(fleet, member)->is_member)
                  << seat;
     }
     return seats;
@@ -45,7 +45,7 @@ bool fleet_bears(struct fleet *fleet, const struct machine *without)
     for (size_t i = 0; i < judge->ballot_count && bears; i++) {
         const struct paxos_config *config = &judge->ballots[i].config;
         uint32_t lost =
-            without != NULL ? configs_seats_of(config, without->incarnation) : 0;
+            without != nullptr ? configs_seats_of(config, without->incarnation) : 0;
         bears = !configs_is_live(judge, &judge->ballots[i]) ||
                 configs_is_quorum(config, fleet_intact(fleet, config) & ~lost);
     }
@@ -73,8 +73,8 @@ bool fleet_knows_addresses(struct fleet *fleet)
             const struct machine *called = fleet_member(fleet, config, to);
             bool is_pair = from != to && (members >> from & members >> to & 1u) != 0;
             are_known =
-                are_known &&
-                (!is_pair || (caller != NULL && called != NULL && knows(caller, called)));
+                are_known && (!is_pair || (caller != nullptr && called != nullptr &&
+                                           knows(caller, called)));
         }
     }
     return are_known;
@@ -82,7 +82,7 @@ bool fleet_knows_addresses(struct fleet *fleet)
 
 static bool is_running(struct fleet *fleet, const struct machine *machine)
 {
-    return machine->replica != NULL && !fleet_host(fleet, machine)->is_stray &&
+    return machine->replica != nullptr && !fleet_host(fleet, machine)->is_stray &&
            fleet->world->now_us >= machine->paused_until_us;
 }
 
@@ -91,14 +91,14 @@ struct machine *fleet_leader(struct fleet *fleet)
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
         struct machine *machine = &fleet->machines.at[i];
         const struct paxos_view *view =
-            is_running(fleet, machine) ? replica_view(machine->replica) : NULL;
-        if (view != NULL && view->role == PAXOS_LEADER &&
+            is_running(fleet, machine) ? replica_view(machine->replica) : nullptr;
+        if (view != nullptr && view->role == PAXOS_LEADER &&
             paxos_ballot_compare(view->accepted, fleet->world->judge.settled_ballot) ==
                 0) {
             return machine;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 struct machine *fleet_draw_running(struct fleet *fleet)
@@ -110,7 +110,7 @@ struct machine *fleet_draw_running(struct fleet *fleet)
             running[count++] = &fleet->machines.at[i];
         }
     }
-    return count == 0 ? NULL : running[random_below(&fleet->random, count)];
+    return count == 0 ? nullptr : running[random_below(&fleet->random, count)];
 }
 
 /* ---- machines ---- */
@@ -129,9 +129,9 @@ void fleet_wipe(struct fleet *fleet, struct machine *machine, uint64_t down_us)
 
 void fleet_discard(struct fleet *fleet, struct machine *machine)
 {
-    TRACE(fleet->world, NULL, "%s is gone for good", machine_label(machine));
+    TRACE(fleet->world, nullptr, "%s is gone for good", machine_label(machine));
     fleet_wipe(fleet, machine, NEVER);
-    *fleet_host(fleet, machine) = (struct fleet_host){0};
+    *fleet_host(fleet, machine) = (struct fleet_host){};
 }
 
 void fleet_move(struct fleet *fleet, struct machine *machine)
@@ -143,7 +143,7 @@ void fleet_move(struct fleet *fleet, struct machine *machine)
 
 void fleet_mistype(struct fleet *fleet, struct machine *machine)
 {
-    TRACE(fleet->world, NULL, "%s advertises a wrong address", machine_label(machine));
+    TRACE(fleet->world, nullptr, "%s advertises a wrong address", machine_label(machine));
     wiring_advertise(machine, ++fleet->address_count);
     fleet_host(fleet, machine)->is_mistyped = true;
 }
@@ -151,7 +151,7 @@ void fleet_mistype(struct fleet *fleet, struct machine *machine)
 /* An unused machine, or else one that has left. */
 static struct machine *find_free(struct fleet *fleet)
 {
-    struct machine *found = NULL;
+    struct machine *found = nullptr;
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
         if (!fleet->hosts[i].is_used) {
             return &fleet->machines.at[i];
@@ -164,18 +164,18 @@ static struct machine *find_free(struct fleet *fleet)
 struct machine *fleet_join(struct fleet *fleet, const char *name, bool is_replica)
 {
     struct machine *machine = find_free(fleet);
-    if (machine == NULL) {
-        return NULL;
+    if (machine == nullptr) {
+        return nullptr;
     }
     fleet_wipe(fleet, machine, 0);
-    if (name != NULL) {
+    if (name != nullptr) {
         memmove(machine->name, name, strlen(name) + 1);
     } else {
         (void)snprintf(machine->name, sizeof machine->name, "n%u", fleet->name_count++);
     }
     // The members may still call a former node at the address that it takes over.
     uint32_t address = machine->address;
-    machine->settings = (struct address_book){0};
+    machine->settings = (struct address_book){};
     fleet_move(fleet, machine);
     if (random_permille(&fleet->random, 500) && address != 0) {
         machine->address = address;
@@ -183,7 +183,8 @@ struct machine *fleet_join(struct fleet *fleet, const char *name, bool is_replic
     }
     machine->is_replica = is_replica;
     fleet_host(fleet, machine)->has_url = true;
-    TRACE(fleet->world, NULL, "%s joins, replica=%d", machine_label(machine), is_replica);
+    TRACE(fleet->world, nullptr, "%s joins, replica=%d", machine_label(machine),
+          is_replica);
     return machine;
 }
 
@@ -192,13 +193,13 @@ static void maybe_ask_url(struct fleet *fleet, struct machine *machine)
 {
     const struct fleet_host *host = fleet_host(fleet, machine);
     uint64_t next_us = fleet->world->now_us + MACHINES_TURN_MS * MS;
-    if (!host->has_url || host->has_config || machine->replica != NULL ||
+    if (!host->has_url || host->has_config || machine->replica != nullptr ||
         machine->start_at_us > next_us || machine->next_seat < PAXOS_MEMBERS_MAX) {
         return;
     }
     const struct machine *known =
         fleet->machines.is_calm ? fleet_leader(fleet) : fleet_draw_running(fleet);
-    if (known != NULL && replica_view(known->replica)->knows_members &&
+    if (known != nullptr && replica_view(known->replica)->knows_members &&
         fleet_host(fleet, known)->has_config) {
         wiring_list_members(machine, known);
     } else {
@@ -221,8 +222,9 @@ struct change_request *fleet_request(struct fleet *fleet,
         .until_us = fleet->world->now_us + REQUEST_US,
         .generation = fleet->world->judge.settled.generation,
     };
-    TRACE(fleet->world, NULL, "%s is asked for change %u of seat %u", machine_label(via),
-          kind, paxos_config_find(&fleet->world->judge.settled, name));
+    TRACE(fleet->world, nullptr, "%s is asked for change %u of seat %u",
+          machine_label(via), kind,
+          paxos_config_find(&fleet->world->judge.settled, name));
     return request;
 }
 
@@ -249,7 +251,7 @@ struct cs_view fleet_key(uint32_t ticket, char key[FLEET_KEY_BYTES])
 uint32_t fleet_call(struct fleet *fleet, struct machine *machine, bool is_read)
 {
     char key[FLEET_KEY_BYTES];
-    if (machine == NULL || machine->replica == NULL ||
+    if (machine == nullptr || machine->replica == nullptr ||
         fleet->call_count + 1 == FLEET_CALLS_MAX) {
         return 0;
     }
@@ -271,7 +273,7 @@ void fleet_turn(struct fleet *fleet)
 {
     if (random_permille(&fleet->random, fleet->call_permille)) {
         struct machine *machine =
-            fleet->timed != NULL ? fleet->timed : fleet_draw_running(fleet);
+            fleet->timed != nullptr ? fleet->timed : fleet_draw_running(fleet);
         (void)fleet_call(fleet, machine, random_permille(&fleet->random, READ_PERMILLE));
     }
     if (fleet->world->now_us % (REPEAT_MS * MS) == 0) {

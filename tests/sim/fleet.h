@@ -68,7 +68,7 @@ struct fleet {
 };
 
 #define FLEET_FAIL(fleet, rule, ...)                                                     \
-    report_fail((fleet)->world, rule, NULL, 0, NO_BALLOT, __VA_ARGS__)
+    report_fail((fleet)->world, rule, nullptr, 0, NO_BALLOT, __VA_ARGS__)
 #define FLEET_SAW(fleet, NAME) ((fleet)->world->stats->members[MEMBERS_SAW_##NAME]++)
 
 /* ---- fleet.c ---- */

@@ -51,7 +51,7 @@ static bool reaches_member(struct fleet *fleet, const struct machine *machine)
     bool reaches = false;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const struct machine *member = fleet_member(fleet, settled_of(fleet), seat);
-        for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX && member != NULL; i++) {
+        for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX && member != nullptr; i++) {
             reaches = reaches || machine->routes[i] == member->address;
         }
     }
@@ -89,21 +89,21 @@ static const char *find_lack_outside(struct fleet *fleet,
         seat = strcmp(machine->name, report_name(i)) == 0 ? i : seat;
     }
     if (!reaches_member(fleet, machine) || fleet_host(fleet, machine)->is_mistyped) {
-        return NULL;
+        return nullptr;
     }
     if (fleet_host(fleet, machine)->is_member) {
         return "has not noticed that it is no member";
     }
     if (seat == PAXOS_MEMBERS_MAX) {
         bool is_full = configs_count(paxos_config_members(config)) == PAXOS_MEMBERS_MAX;
-        return is_full || !machine->joins ? NULL : "is not admitted to a vacant seat";
+        return is_full || !machine->joins ? nullptr : "is not admitted to a vacant seat";
     }
     bool is_called = machine->joins || leader->routes[seat] == machine->address;
-    return is_called && fleet_member(fleet, config, seat) == NULL &&
+    return is_called && fleet_member(fleet, config, seat) == nullptr &&
                    !lists_old_address(machine, leader) &&
                    !lists_old_founder(leader, machine, seat)
                ? "is not admitted in place of a lost directory"
-               : NULL;
+               : nullptr;
 }
 
 static const char *find_lack(struct fleet *fleet,
@@ -114,10 +114,10 @@ static const char *find_lack(struct fleet *fleet,
     const struct fleet_host *host = fleet_host(fleet, machine);
     uint32_t seats = configs_seats_of(config, machine->incarnation);
     if (!host->is_used || host->is_stray ||
-        (machine->replica == NULL && machine->start_at_us == NEVER)) {
-        return NULL;
+        (machine->replica == nullptr && machine->start_at_us == NEVER)) {
+        return nullptr;
     }
-    if (machine->replica == NULL) {
+    if (machine->replica == nullptr) {
         return "has not started";
     }
     if (seats == 0) {
@@ -132,7 +132,7 @@ static const char *find_lack(struct fleet *fleet,
     uint32_t voters = paxos_config_voters(config) | (config->learners & intact);
     bool has_reserve =
         configs_count(voters & intact) > paxos_quorum_accept(configs_count(voters));
-    return (config->learners & seats) != 0 && has_reserve ? "is not promoted" : NULL;
+    return (config->learners & seats) != 0 && has_reserve ? "is not promoted" : nullptr;
 }
 
 /* A learner keeps the listed address of a founder that it never heard: its operator edits it. */
@@ -143,8 +143,8 @@ static void edit_learners(struct fleet *fleet)
         for (uint32_t to = 0; to < PAXOS_MEMBERS_MAX; to++) {
             struct machine *learner = fleet_member(fleet, config, from);
             const struct machine *peer = fleet_member(fleet, config, to);
-            if (from == to || (config->learners >> from & 1) == 0 || learner == NULL ||
-                learner->replica == NULL || peer == NULL ||
+            if (from == to || (config->learners >> from & 1) == 0 || learner == nullptr ||
+                learner->replica == nullptr || peer == nullptr ||
                 !lists_old_address(learner, peer)) {
                 continue;
             }
@@ -163,11 +163,11 @@ static void list_refused(struct fleet *fleet)
 {
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
         struct machine *machine = &fleet->machines.at[i];
-        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && machine->replica != NULL;
+        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && machine->replica != nullptr;
              seat++) {
             const struct machine *moved = fleet_member(fleet, settled_of(fleet), seat);
-            if (moved != NULL &&
-                replica_refused_address(machine->replica, seat) != NULL) {
+            if (moved != nullptr &&
+                replica_refused_address(machine->replica, seat) != nullptr) {
                 FLEET_SAW(fleet, LISTED);
                 machine_crash(machine, 100 * MS);
                 wiring_follow_seat(machine);
@@ -184,9 +184,9 @@ static void list_refused(struct fleet *fleet)
 static void restart_misled(struct fleet *fleet)
 {
     const struct machine *leader = fleet_leader(fleet);
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && leader != NULL; seat++) {
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && leader != nullptr; seat++) {
         struct machine *learner = fleet_member(fleet, settled_of(fleet), seat);
-        if (learner != NULL && learner->replica != NULL &&
+        if (learner != nullptr && learner->replica != nullptr &&
             fleet_host(fleet, learner)->has_url &&
             !fleet_host(fleet, learner)->has_config && !reaches_member(fleet, learner) &&
             leader->routes[seat] != learner->address) {
@@ -201,32 +201,32 @@ static bool settle(struct fleet *fleet, uint64_t bound_us, const char *when)
     uint64_t end_us = fleet->world->now_us + bound_us;
     const char *label = "the cluster";
     const char *lack = "has no leader";
-    while (lack != NULL && fleet->world->now_us < end_us && !has_failed(fleet)) {
+    while (lack != nullptr && fleet->world->now_us < end_us && !has_failed(fleet)) {
         pass(fleet, 100 * MS);
         edit_learners(fleet);
         list_refused(fleet);
         restart_misled(fleet);
         const struct machine *leader = fleet_leader(fleet);
         label = "the cluster";
-        lack = leader == NULL ? "has no leader" : NULL;
-        for (uint32_t i = 0; i < MACHINES_MAX && lack == NULL; i++) {
+        lack = leader == nullptr ? "has no leader" : nullptr;
+        for (uint32_t i = 0; i < MACHINES_MAX && lack == nullptr; i++) {
             lack = find_lack(fleet, &fleet->machines.at[i], leader);
-            label = lack != NULL ? machine_label(&fleet->machines.at[i]) : label;
+            label = lack != nullptr ? machine_label(&fleet->machines.at[i]) : label;
         }
     }
-    if (lack != NULL && !fleet_bears(fleet, NULL) && !fleet->machines.is_quick) {
+    if (lack != nullptr && !fleet_bears(fleet, nullptr) && !fleet->machines.is_quick) {
         FLEET_SAW(fleet, BEYOND);
-    } else if (lack != NULL) {
+    } else if (lack != nullptr) {
         FLEET_FAIL(fleet, "L1", "%s %s %s", label, lack, when);
     }
-    return lack == NULL && !has_failed(fleet);
+    return lack == nullptr && !has_failed(fleet);
 }
 
 /* Each member serves a write and a read, and has all acknowledged writes. */
 static void probe(struct fleet *fleet)
 {
     uint32_t permille = fleet->call_permille;
-    uint32_t tickets[PAXOS_MEMBERS_MAX] = {0};
+    uint32_t tickets[PAXOS_MEMBERS_MAX] = {};
     fleet->call_permille = 0;
     for (uint32_t round = 0; round < 2; round++) {
         for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
@@ -259,11 +259,11 @@ static void probe(struct fleet *fleet)
 static struct machine *draw_member(struct fleet *fleet, uint32_t seats)
 {
     uint32_t first = (uint32_t)random_below(&fleet->random, PAXOS_MEMBERS_MAX);
-    struct machine *member = NULL;
-    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX && member == NULL; i++) {
+    struct machine *member = nullptr;
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX && member == nullptr; i++) {
         uint32_t seat = (first + i) % PAXOS_MEMBERS_MAX;
         member = (seats >> seat & 1) != 0 ? fleet_member(fleet, settled_of(fleet), seat)
-                                          : NULL;
+                                          : nullptr;
     }
     return member;
 }
@@ -274,7 +274,7 @@ static void end_calls(struct fleet *fleet)
     fleet->call_permille = 0;
     pass(fleet, 4 * fleet_round_us(fleet));
     fleet->call_permille = BUSY_PERMILLE;
-    fleet->timed = NULL;
+    fleet->timed = nullptr;
 }
 
 /* Requests go through a member that is not among `avoided`, if there is one. */
@@ -282,7 +282,7 @@ static uint32_t ask(struct fleet *fleet, uint32_t kind, uint32_t seat, uint32_t 
 {
     const struct paxos_config *config = settled_of(fleet);
     struct machine *via = draw_member(fleet, ~avoided);
-    via = via != NULL ? via : draw_member(fleet, UINT32_MAX);
+    via = via != nullptr ? via : draw_member(fleet, UINT32_MAX);
     uint64_t name = config->generation > 0 ? config->name[seat]
                                            : member_name_digest(report_name(seat));
     struct change_request *request = fleet_request(fleet, via, kind, name);
@@ -322,7 +322,7 @@ static void remove_dead(struct fleet *fleet)
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && !has_failed(fleet); seat++) {
         const struct paxos_config *config = settled_of(fleet);
         if ((paxos_config_members(config) >> seat & 1) != 0 &&
-            fleet_member(fleet, config, seat) == NULL) {
+            fleet_member(fleet, config, seat) == nullptr) {
             expect(fleet, PAXOS_CHANGE_REMOVE, seat, PAXOS_VERDICT_DONE);
         }
     }
@@ -347,14 +347,14 @@ static void join(struct fleet *fleet, bool is_mistyped)
 {
     fleet->timed = draw_member(fleet, UINT32_MAX);
     struct machine *machine =
-        fleet_join(fleet, NULL, random_permille(&fleet->random, 250));
-    if (machine != NULL && is_mistyped) {
+        fleet_join(fleet, nullptr, random_permille(&fleet->random, 250));
+    if (machine != nullptr && is_mistyped) {
         fleet_move(fleet, machine);
         fleet_mistype(fleet, machine);
         pass(fleet, SECOND / 2);
     }
     (void)settle(fleet, CHANGE_US, "after a node was started with --join");
-    if (machine != NULL &&
+    if (machine != nullptr &&
         configs_seats_of(settled_of(fleet), machine->incarnation) == 0) {
         fleet_discard(fleet, machine);
     }
@@ -458,7 +458,7 @@ static void impair_voter(struct fleet *fleet)
 
 static void end_faults(struct fleet *fleet)
 {
-    TRACE(fleet->world, NULL, "the faults end");
+    TRACE(fleet->world, nullptr, "the faults end");
     fleet->machines.is_calm = true;
     memset(fleet->changes, 0, sizeof fleet->changes);
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
@@ -470,7 +470,7 @@ static void end_faults(struct fleet *fleet)
             fleet_discard(fleet, machine); // it has given up, as a server does
         } else if (fleet->hosts[i].is_mistyped) {
             // The leader reached it on the route to an earlier node. Its operator corrects it.
-            if (machine->replica != NULL) {
+            if (machine->replica != nullptr) {
                 machine_crash(machine, 100 * MS);
             }
             wiring_advertise(machine, machine->address);

@@ -22,7 +22,7 @@ static void judge(const struct drill *drill)
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const struct machine *original = drill->originals[seat];
-        if (original == NULL || original->replica == NULL) {
+        if (original == nullptr || original->replica == nullptr) {
             continue;
         }
         if (configs_seats_of(&drill->config, original->incarnation) == 0) {
@@ -31,7 +31,7 @@ static void judge(const struct drill *drill)
         }
         for (uint32_t other = 0; other < PAXOS_MEMBERS_MAX; other++) {
             const struct machine *clone = drill->clones[other];
-            if (clone != NULL && other != seat &&
+            if (clone != nullptr && other != seat &&
                 original->routes[other] == clone->address) {
                 FLEET_FAIL(drill->fleet, "I25", "%s dials the clone %s",
                            machine_label(original), machine_label(clone));
@@ -53,8 +53,8 @@ static void pass(const struct drill *drill, uint64_t time_us)
 static struct machine *make_clone(struct fleet *fleet, struct machine *original)
 {
     struct machine *clone = fleet_join(fleet, original->name, original->is_replica);
-    if (clone == NULL) {
-        return NULL;
+    if (clone == nullptr) {
+        return nullptr;
     }
     if (!fleet_host(fleet, original)->has_image || random_permille(&fleet->random, 700)) {
         sim_disk_keep_image(original->disk);
@@ -67,7 +67,7 @@ static struct machine *make_clone(struct fleet *fleet, struct machine *original)
                                                     .is_stray = true,
                                                     .is_clone = true,
                                                     .has_config = true};
-    TRACE(fleet->world, NULL, "%s is a clone", machine_label(clone));
+    TRACE(fleet->world, nullptr, "%s is a clone", machine_label(clone));
     return clone;
 }
 
@@ -75,14 +75,14 @@ static void begin(struct drill *drill)
 {
     struct fleet *fleet = drill->fleet;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (drill->originals[seat] != NULL && random_permille(&fleet->random, 700)) {
+        if (drill->originals[seat] != nullptr && random_permille(&fleet->random, 700)) {
             drill->clones[seat] = make_clone(fleet, drill->originals[seat]);
         }
     }
     bool list_each_other = random_permille(&fleet->random, 500);
     for (uint32_t from = 0; from < PAXOS_MEMBERS_MAX && list_each_other; from++) {
         for (uint32_t to = 0; to < PAXOS_MEMBERS_MAX; to++) {
-            if (drill->clones[from] != NULL && drill->clones[to] != NULL) {
+            if (drill->clones[from] != nullptr && drill->clones[to] != nullptr) {
                 wiring_list_peer(drill->clones[from], drill->clones[to], to);
             }
         }
@@ -115,7 +115,7 @@ static void act(const struct drill *drill)
     struct machine *machine = kind < 4 ? drill->clones[seat] : drill->originals[seat];
     if (kind == 7) {
         stop_voters(drill);
-    } else if (machine != NULL) {
+    } else if (machine != nullptr) {
         machine_crash(machine, down_us);
     }
     pass(drill, down_us + SECOND);
@@ -132,7 +132,7 @@ void fleet_drill(struct fleet *fleet)
         act(&drill);
     }
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (drill.clones[seat] != NULL) {
+        if (drill.clones[seat] != nullptr) {
             fleet_discard(fleet, drill.clones[seat]);
         }
     }

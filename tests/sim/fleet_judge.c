@@ -55,7 +55,7 @@ static void judge_admitted(struct fleet *fleet,
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && before->generation > 0; seat++) {
         const struct machine *member = fleet_member(fleet, after, seat);
-        if (member == NULL || before->name[seat] != 0) {
+        if (member == nullptr || before->name[seat] != 0) {
             continue;
         }
         if (!member->joins ||
@@ -95,7 +95,7 @@ static void judge_leading(struct fleet *fleet,
         }
     }
     const struct ballot_fact *parent = configs_note_leading(fleet->world, fact, config);
-    if (parent != NULL) {
+    if (parent != nullptr) {
         count_change(fleet, &parent->config, config);
         judge_admitted(fleet, &parent->config, config);
         fleet->trapped = machine;
@@ -140,8 +140,8 @@ static void judge_verdict(struct fleet *fleet, const struct paxos_change *answer
             request->change.verdict != PAXOS_VERDICT_NONE) {
             continue;
         }
-        TRACE(fleet->world, NULL, "change %u has verdict %u about seat %u", answer->kind,
-              answer->verdict, answer->about);
+        TRACE(fleet->world, nullptr, "change %u has verdict %u about seat %u",
+              answer->kind, answer->verdict, answer->about);
         request->change.verdict = answer->verdict;
         if (answer->verdict == PAXOS_VERDICT_DONE &&
             !was_done(&fleet->world->judge, request)) {
@@ -236,7 +236,7 @@ static void judge_stored(void *context, struct machine *machine)
     }
     if (vote > fact->voted[machine->seat] && shares(core, &fact->log, vote)) {
         fact->voted[machine->seat] = vote;
-        judge_chosen(fleet->world, NULL, fact);
+        judge_chosen(fleet->world, nullptr, fact);
     }
 }
 
@@ -314,7 +314,7 @@ judge_answer(void *context, const struct machine *machine, const struct response
     uint32_t ticket = (uint32_t)reply->id;
     struct fleet_call *call = &fleet->calls[ticket];
     enum cs_status status = reply->result.status;
-    TRACE(fleet->world, NULL, "%s answers call %u: %s", machine_label(machine), ticket,
+    TRACE(fleet->world, nullptr, "%s answers call %u: %s", machine_label(machine), ticket,
           status_word(status));
     if (fleet_host(fleet, machine)->is_stray) {
         return;
@@ -344,7 +344,7 @@ void fleet_judge_state(struct fleet *fleet, const struct machine *machine)
     for (uint32_t ticket = 1; ticket <= fleet->call_count; ticket++) {
         const struct fleet_call *call = &fleet->calls[ticket];
         char key[FLEET_KEY_BYTES];
-        struct kv_item item = {0};
+        struct kv_item item = {};
         bool is_there = kv_get(replica_state(machine->replica), fleet_key(ticket, key),
                                &item) == CS_OK;
         if (is_there && (call->is_refused || item.version != 1)) {

@@ -20,7 +20,7 @@ enum {
 enum kind { HOLDER, WATCHER, PUT, GET, KINDS };
 
 #define FAIL(clients, rule, format, ...)                                                 \
-    report_fail((clients)->machines->world, rule, NULL, 0, NO_BALLOT, "%s: " format,     \
+    report_fail((clients)->machines->world, rule, nullptr, 0, NO_BALLOT, "%s: " format,  \
                 (clients)->fault, __VA_ARGS__)
 
 static uint64_t now_us(const struct go_clients *clients)
@@ -43,7 +43,7 @@ request_of(struct go_clients *clients, enum kind kind, size_t index, uint32_t op
 static void send(struct go_clients *clients, uint32_t node, struct request *request)
 {
     struct service *service = clients->machines->at[node].service;
-    if (service != NULL && !mask_has(clients->silent, node)) {
+    if (service != nullptr && !mask_has(clients->silent, node)) {
         service_on_request(service, CLIENT, request, now_us(clients) / MS);
     }
 }
@@ -66,7 +66,7 @@ static uint64_t *find_ticket(struct go_stream *stream, uint64_t ticket)
             return &stream->tickets[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static void close_stream(struct go_clients *clients, struct go_stream *stream)
@@ -90,7 +90,7 @@ static bool takes_streams(const struct go_clients *clients, uint32_t node)
 {
     const struct service *service = clients->machines->at[node].service;
     return mask_has(clients->silent, node) ||
-           (service != NULL && !service_is_catching_up(service));
+           (service != nullptr && !service_is_catching_up(service));
 }
 
 /* Returns true if the stream is open, and its node runs. */
@@ -112,7 +112,8 @@ static bool tend_stream(struct go_clients *clients, struct go_stream *stream)
         stream->stranded_us = now_us(clients);
         return false;
     }
-    if (stream->has_ended || machine->service == NULL || machine->life != stream->life) {
+    if (stream->has_ended || machine->service == nullptr ||
+        machine->life != stream->life) {
         close_stream(clients, stream);
     }
     return stream->life != 0;
@@ -123,7 +124,7 @@ static void end_stream(struct go_clients *clients,
                        const char *owner,
                        const struct response *response)
 {
-    TRACE(clients->machines->world, NULL, "n%u ends the stream of %s %u: %s",
+    TRACE(clients->machines->world, nullptr, "n%u ends the stream of %s %u: %s",
           stream->node, owner, (unsigned)(response->id % GO_PUTS_MAX),
           status_word(response->result.status));
     stream->has_ended = true;
@@ -169,7 +170,7 @@ static void run_holder(struct go_clients *clients, struct go_holder *holder)
     request.command.op.lease = holder->lease;
     request.command.op.amount = holder->is_granted ? 0 : TTL_MS;
     request.wants_leader = true; // the client sets `hasleader` on every KeepAlive stream
-    TRACE(clients->machines->world, NULL, "holder %zu renews at n%u", index,
+    TRACE(clients->machines->world, nullptr, "holder %zu renews at n%u", index,
           stream->node);
     ask(clients, stream, &request);
 }
@@ -182,7 +183,7 @@ static void take_renewal(struct go_clients *clients,
     struct go_stream *stream = &holder->stream;
     enum cs_status status = response->result.status;
     uint64_t *ticket = find_ticket(stream, response->id);
-    if (ticket == NULL) {
+    if (ticket == nullptr) {
         return;
     }
     *ticket = 0;
@@ -210,7 +211,7 @@ static void take_renewal(struct go_clients *clients,
 
 void go_clients_put(struct go_clients *clients, uint32_t node, size_t value_bytes)
 {
-    uint8_t value[VALUE_BYTES_MAX] = {0};
+    uint8_t value[VALUE_BYTES_MAX] = {};
     CHECK(clients->put_count < GO_PUTS_MAX && value_bytes <= sizeof value);
     store_u64(value, clients->put_count);
     struct request request = request_of(clients, PUT, clients->put_count++, OP_PUT);
@@ -314,7 +315,7 @@ static void take_event(struct go_clients *clients,
     uint64_t *ticket = find_ticket(&watcher->stream, response->id);
     struct cs_view items = response->result.value;
     struct response_item item;
-    if (ticket == NULL || response->event == WATCH_EVENT_SYNC) {
+    if (ticket == nullptr || response->event == WATCH_EVENT_SYNC) {
         return;
     }
     if (response->event == WATCH_EVENT_NONE) {
@@ -344,7 +345,7 @@ static void note_revisions(struct go_clients *clients)
 {
     for (uint32_t i = 0; i < clients->machines->count; i++) {
         const struct replica *replica = clients->machines->at[i].replica;
-        uint64_t revision = replica != NULL ? kv_revision(replica_state(replica)) : 0;
+        uint64_t revision = replica != nullptr ? kv_revision(replica_state(replica)) : 0;
         CHECK(revision <= GO_PUTS_MAX + 1);
         while (clients->revision < revision) {
             clients->applied_us[++clients->revision] = now_us(clients);

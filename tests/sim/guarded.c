@@ -6,7 +6,7 @@ struct selected select_guarded(const bool *truths,
                                const struct branches *branches,
                                struct cs_view decisions)
 {
-    struct selected selected = {0};
+    struct selected selected = {};
     bool is_open[GUARDED_MAX + 1][2] = {{true}}; // by guard
     uint32_t condition = 0;
     const struct operation *step = branches->operations;
@@ -18,7 +18,7 @@ struct selected select_guarded(const bool *truths,
         bool is_true = true;
         for (uint32_t j = 0; j < size.condition_count; j++, condition++) {
             uint32_t at = selected.decision_count;
-            is_true = truths != NULL
+            is_true = truths != nullptr
                           ? is_true && truths[condition]
                           : at < decisions.bytes && decisions.data[at] == DECISION_HOLDS;
         }

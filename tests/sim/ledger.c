@@ -15,12 +15,12 @@ struct logged_entry {
 
 static const void *element(const struct cs_buffer *array, size_t index, size_t bytes)
 {
-    return index < array->bytes / bytes ? array->data + index * bytes : NULL;
+    return index < array->bytes / bytes ? array->data + index * bytes : nullptr;
 }
 
 void ledger_reset(struct ledger *ledger)
 {
-    const struct model empty = {0};
+    const struct model empty = {};
     ledger->entries.bytes = ledger->newest.bytes = ledger->payloads.bytes = 0;
     ledger->states.bytes = ledger->writes.bytes = ledger->texts.bytes = 0;
     ledger->applied = 0;
@@ -52,8 +52,8 @@ static const struct logged_entry *
 find_entry(struct ledger *ledger, cs_slot slot, struct paxos_digest chain)
 {
     size_t number = load_u64(newest_of(ledger, slot));
-    const struct logged_entry *logged = NULL;
-    while ((logged = element(&ledger->entries, number - 1, sizeof *logged)) != NULL &&
+    const struct logged_entry *logged = nullptr;
+    while ((logged = element(&ledger->entries, number - 1, sizeof *logged)) != nullptr &&
            !digest_is(logged->entry.chain, chain)) {
         number = logged->previous;
     }
@@ -68,7 +68,7 @@ void ledger_note_record(struct ledger *ledger, struct cs_view bytes)
     CHECK(record_unpack(bytes, &record));
     struct record_cursor cursor = record_entries(&record);
     while (record_take_entry(&cursor, &logged.entry, &payload)) {
-        if (find_entry(ledger, logged.entry.slot, logged.entry.chain) == NULL) {
+        if (find_entry(ledger, logged.entry.slot, logged.entry.chain) == nullptr) {
             uint8_t *newest = newest_of(ledger, logged.entry.slot);
             logged.previous = load_u64(newest);
             logged.payload_at = ledger->payloads.bytes;
@@ -146,7 +146,7 @@ void ledger_advance(struct world *world)
             ledger_entry(ledger, slot, shadow_chain(chosen, slot), &payload);
         apply(ledger, entry, payload);
         if (ledger->writes.bytes > 0 && ledger->level < LEVEL_BASE) {
-            report_fail(world, "K3", NULL, slot, NO_BALLOT,
+            report_fail(world, "K3", nullptr, slot, NO_BALLOT,
                         "a command precedes the cluster level");
         }
     }
@@ -169,7 +169,7 @@ size_t ledger_find(const struct ledger *ledger, uint64_t revision)
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         const struct model *state = ledger_state(ledger, middle);
-        if (state != NULL && state->revision < revision) {
+        if (state != nullptr && state->revision < revision) {
             low = middle + 1;
         } else {
             high = middle;
@@ -182,6 +182,6 @@ uint64_t ledger_mark(const struct ledger *ledger, uint64_t revision)
 {
     const struct model *last =
         ledger_state(ledger, ledger_find(ledger, revision + 1) - 1);
-    CHECK(last != NULL);
+    CHECK(last != nullptr);
     return last->mark;
 }

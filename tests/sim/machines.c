@@ -24,7 +24,7 @@ static uint64_t now_ms(const struct machine *machine)
 
 static void fail(const struct machine *machine, const char *rule, const char *what)
 {
-    report_fail(machine->machines->world, rule, NULL, 0, NO_BALLOT, "%s: %s",
+    report_fail(machine->machines->world, rule, nullptr, 0, NO_BALLOT, "%s: %s",
                 machine_label(machine), what);
 }
 
@@ -79,12 +79,12 @@ static void stepped(void *context,
     const struct machine_hooks *hooks = &machine->machines->hooks;
     for (uint32_t i = 0; i < effects->trace_count; i++) {
         const struct paxos_trace *trace = &effects->traces[i];
-        TRACE(machine->machines->world, NULL, "%s %s ballot=%s slot=%llu peer=%u %s",
+        TRACE(machine->machines->world, nullptr, "%s %s ballot=%s slot=%llu peer=%u %s",
               machine_label(machine), paxos_trace_name(trace->kind),
               report_ballot(trace->ballot), (unsigned long long)trace->slot, trace->peer,
               report_config(paxos_config_of(core)));
     }
-    if (hooks->stepped != NULL) {
+    if (hooks->stepped != nullptr) {
         hooks->stepped(hooks->context, machine, core, effects, view);
         (void)monitor_watch(machine->monitor, core, event, effects, view);
         report_finding(machine);
@@ -265,11 +265,11 @@ static void replay_slice(struct machine *machine, const struct wal_slice *slice)
 
 static void replay(struct machine *machine, const struct wal_recovery *recovery)
 {
-    struct wal_slice slice = {0};
+    struct wal_slice slice = {};
     if (recovery->base.slot > 0) {
         struct state_file file;
         struct kv *kv = state_file_load(&machine->files, recovery, &file);
-        if (kv == NULL) {
+        if (kv == nullptr) {
             fail(machine, "S5", file.why.text);
             return;
         }
@@ -289,7 +289,7 @@ static void replay(struct machine *machine, const struct wal_recovery *recovery)
 static void note_stored(struct machine *machine)
 {
     const struct machine_hooks *hooks = &machine->machines->hooks;
-    if (hooks->stored != NULL) {
+    if (hooks->stored != nullptr) {
         hooks->stored(hooks->context, machine);
     }
 }
@@ -301,7 +301,7 @@ void machine_run(struct machine *machine,
     machine->life++;
     machine->incarnation = recovery->incarnation;
     make_replica(machine, settings, recovery);
-    TRACE(machine->machines->world, NULL,
+    TRACE(machine->machines->world, nullptr,
           "%s starts, joins=%d length=%llu accepted=%s %s", machine_label(machine),
           machine->joins, (unsigned long long)recovery->core.length,
           report_ballot(recovery->core.accepted), report_config(&recovery->core.config));
@@ -330,16 +330,17 @@ static void start(struct machine *machine)
 {
     struct machines *machines = machine->machines;
     machine->start_at_us = NEVER;
-    if (machines->hooks.start != NULL) {
+    if (machines->hooks.start != nullptr) {
         machines->hooks.start(machines->hooks.context, machine);
         return;
     }
     const struct wal_settings settings = machine_draw_log_settings(machine);
     struct wal_recovery recovery;
     if (wal_open(&machine->wal, &machine->files, &settings, &recovery) != WAL_OK) {
-        TRACE(machines->world, NULL, "n%u refuses: %s", machine->seat, recovery.message);
+        TRACE(machines->world, nullptr, "n%u refuses: %s", machine->seat,
+              recovery.message);
         if (strstr(recovery.message, "restore of this data directory did not finish") ==
-            NULL) {
+            nullptr) {
             fail(machine, "I21", recovery.message);
         }
         return;
@@ -362,7 +363,7 @@ static void end(struct machine *machine,
 {
     uint64_t now_us = machine->machines->world->now_us;
     machine->start_at_us = down_us == NEVER ? NEVER : now_us + down_us;
-    if (machine->replica == NULL) {
+    if (machine->replica == nullptr) {
         return;
     }
     end_disk(machine->disk, 0); // the calls of closing have no effect
@@ -414,13 +415,13 @@ static void maybe_restart(struct machine *machine)
     }
     const struct machine_hooks *hooks = &machine->machines->hooks;
     uint32_t peer = replica_halt_peer(machine->replica);
-    TRACE(machine->machines->world, NULL, "%s ends, halt=%s peer=%u",
+    TRACE(machine->machines->world, nullptr, "%s ends, halt=%s peer=%u",
           machine_label(machine), paxos_halt_name(halt), peer);
     const struct paxos_config *config = paxos_config_of(replica_core(machine->replica));
     bool is_founder = config->member_count > 0 && config->generation == 0;
     wal_close(&machine->wal); // only the superblock of a closed log may be changed
     machine_crash(machine, 0);
-    if (hooks->halted != NULL && hooks->halted(hooks->context, machine, halt)) {
+    if (hooks->halted != nullptr && hooks->halted(hooks->context, machine, halt)) {
         return;
     }
     if (halt == PAXOS_HALT_NONE) {
@@ -442,12 +443,12 @@ static void maybe_restart(struct machine *machine)
 
 void machine_impair(struct machine *machine, enum machine_defect defect)
 {
-    TRACE(machine->machines->world, NULL, "%s has defect %d", machine_label(machine),
+    TRACE(machine->machines->world, nullptr, "%s has defect %d", machine_label(machine),
           defect);
-    if (machine->replica != NULL &&
+    if (machine->replica != nullptr &&
         (defect == MACHINE_FULL || machine->defect == MACHINE_FULL)) {
         replica_on_space(machine->replica,
-                         defect == MACHINE_FULL ? "its disk is full" : NULL);
+                         defect == MACHINE_FULL ? "its disk is full" : nullptr);
     }
     machine->defect = defect;
     machine->commits_left = defect == MACHINE_FULL ? FULL_COMMITS : 0;
@@ -471,7 +472,7 @@ static void read_slices(struct machine *machine)
                                  now_ms(machine));
         }
         replica_on_slice(machine->replica, read.cookie,
-                         status == WAL_OK ? &read.slice : NULL, now_ms(machine));
+                         status == WAL_OK ? &read.slice : nullptr, now_ms(machine));
         wal_slice_fini(&read.slice);
     }
     machine->read_count = 0;
@@ -484,7 +485,7 @@ static void run_disk(struct machine *machine)
         struct wal_commit done;
         sim_disk_crash_after(machine->disk, random_below(random, 3));
         (void)wal_commit(machine->wal, view_of_buffer(&machine->records), &done);
-        TRACE(machine->machines->world, NULL, "%s crashes in a commit",
+        TRACE(machine->machines->world, nullptr, "%s crashes in a commit",
               machine_label(machine));
         machine_crash(machine, random_skewed(random, MS, SECOND));
         return;
@@ -494,7 +495,7 @@ static void run_disk(struct machine *machine)
         machine->book.bytes = 0;
     }
     const struct machine_hooks *hooks = &machine->machines->hooks;
-    if (hooks->run_log != NULL) {
+    if (hooks->run_log != nullptr) {
         hooks->run_log(hooks->context, machine);
     } else if (machine->records.bytes > 0) {
         struct wal_commit done;
@@ -527,19 +528,19 @@ static void run_disk(struct machine *machine)
 static void take_turn(struct machine *machine)
 {
     struct machines *machines = machine->machines;
-    if (machine->replica != NULL &&
+    if (machine->replica != nullptr &&
         (!machines->are_servers ||
          service_next_tick_ms(machine->service) <= now_ms(machine))) {
         service_on_tick(machine->service, now_ms(machine));
     }
     wiring_deliver(machine);
-    if (machine->replica != NULL && is_disk_working(machine) &&
+    if (machine->replica != nullptr && is_disk_working(machine) &&
         (random_permille(&machines->random, SYNC_PERMILLE) || machines->is_quick)) {
         run_disk(machine);
     }
-    if (machine->replica != NULL) {
+    if (machine->replica != nullptr) {
         service_flush(machine->service, now_ms(machine));
-        if (machines->hooks.watch != NULL) {
+        if (machines->hooks.watch != nullptr) {
             machines->hooks.watch(machines->hooks.context, machine);
         } else {
             maybe_restart(machine);
@@ -553,7 +554,7 @@ void machines_turn(struct machines *machines)
     world->now_us += MACHINES_TURN_MS * MS;
     for (uint32_t i = 0; i < MACHINES_MAX && !world->violation.is_found; i++) {
         struct machine *machine = &machines->at[i];
-        if (machine->replica == NULL && world->now_us >= machine->start_at_us) {
+        if (machine->replica == nullptr && world->now_us >= machine->start_at_us) {
             start(machine);
         }
         if (world->now_us >= machine->paused_until_us) {
@@ -567,7 +568,7 @@ void machines_reset_world(struct world *world, uint64_t seed, bool is_tracing)
     world->seed = world->hash = seed;
     world->now_us = 0;
     world->is_tracing = is_tracing;
-    world->violation = (struct violation){0};
+    world->violation = (struct violation){};
     history_reset(&world->history); // world_destroy() expects one
 }
 

@@ -28,7 +28,7 @@ static uint32_t bit_of(const struct fleet *fleet, const struct machine *machine)
 
 static void heal(struct fleet *fleet)
 {
-    TRACE(fleet->world, NULL, "the network heals");
+    TRACE(fleet->world, nullptr, "the network heals");
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
         fleet->machines.at[i].cut = 0;
     }
@@ -42,8 +42,8 @@ static void split(struct fleet *fleet, const struct machine *machine)
     side &= (uint32_t)random_draw(random);
     side = (random_permille(random, 600) ? side : 0) | bit_of(fleet, machine);
     bool is_partial = random_permille(random, 250);
-    TRACE(fleet->world, NULL, "%s is cut off with %x, partly=%d", machine_label(machine),
-          side % (1u << MACHINES_MAX), is_partial);
+    TRACE(fleet->world, nullptr, "%s is cut off with %x, partly=%d",
+          machine_label(machine), side % (1u << MACHINES_MAX), is_partial);
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
         uint32_t links = is_partial ? (uint32_t)random_draw(random) : UINT32_MAX;
         fleet->machines.at[i].cut = ((side >> i & 1) != 0 ? ~side : side) & links;
@@ -54,18 +54,18 @@ static void strike(struct fleet *fleet, struct machine *machine)
 {
     uint64_t kind = random_below(&fleet->random, 8);
     uint64_t down_us = draw_down_us(fleet);
-    if (machine->replica == NULL) {
+    if (machine->replica == nullptr) {
         return;
     }
     if (kind < 3) {
         split(fleet, machine);
     } else if (kind < 6) {
-        TRACE(fleet->world, NULL, "%s crashes", machine_label(machine));
+        TRACE(fleet->world, nullptr, "%s crashes", machine_label(machine));
         machine_crash(machine, down_us);
     } else if (kind == 6) {
         machine->fails_in_commit = true;
     } else {
-        TRACE(fleet->world, NULL, "%s pauses", machine_label(machine));
+        TRACE(fleet->world, nullptr, "%s pauses", machine_label(machine));
         machine->paused_until_us = fleet->world->now_us + down_us;
     }
 }
@@ -77,11 +77,11 @@ static void pass(struct fleet *fleet, uint64_t time_us)
     while (world->now_us < end_us && !world->violation.is_found) {
         fleet_turn(fleet);
         // At once, or a few turns later.
-        if (fleet->trapped != NULL && random_permille(&fleet->random, 500)) {
+        if (fleet->trapped != nullptr && random_permille(&fleet->random, 500)) {
             if (random_permille(&fleet->random, fleet->trap_permille)) {
                 strike(fleet, fleet->trapped);
             }
-            fleet->trapped = NULL;
+            fleet->trapped = nullptr;
         }
     }
 }
@@ -95,10 +95,10 @@ static void join(struct fleet *fleet, const struct machine *other)
         bool is_replica = random_permille(random, 200);
         uint64_t slip = random_below(random, 12);
         struct machine *machine =
-            fleet_join(fleet, slip == 0 ? other->name : NULL, is_replica);
-        if (machine != NULL && slip == 1) {
+            fleet_join(fleet, slip == 0 ? other->name : nullptr, is_replica);
+        if (machine != nullptr && slip == 1) {
             fleet_mistype(fleet, machine);
-        } else if (machine != NULL && slip < 4 && slip > 0) {
+        } else if (machine != nullptr && slip < 4 && slip > 0) {
             pass(fleet, random_skewed(random, 50 * MS, 600 * MS));
             strike(fleet, machine);
         }
@@ -129,7 +129,7 @@ static void move(struct fleet *fleet, struct machine *machine)
     bool is_member =
         configs_seats_of(&fleet->world->judge.settled, machine->incarnation) != 0;
     if (is_member && fleet_knows_addresses(fleet)) {
-        TRACE(fleet->world, NULL, "%s moves", machine_label(machine));
+        TRACE(fleet->world, nullptr, "%s moves", machine_label(machine));
         if (random_permille(&fleet->random, 500)) {
             wiring_note_stop(machine);
         }
@@ -164,7 +164,7 @@ static void lose_disk(struct fleet *fleet, struct machine *machine)
         fleet_discard(fleet, machine);
         return;
     }
-    TRACE(fleet->world, NULL, "%s loses its disk", machine_label(machine));
+    TRACE(fleet->world, nullptr, "%s loses its disk", machine_label(machine));
     fleet_wipe(fleet, machine, draw_down_us(fleet));
     // Otherwise it starts with its old settings: a founder's may list former members, or none.
     host->has_url = host->has_url || kind > 1;
@@ -188,7 +188,7 @@ static void copy(struct fleet *fleet, struct machine *machine)
         return;
     }
     bool is_old = random_permille(&fleet->random, 700) && host->has_image && !is_single;
-    TRACE(fleet->world, NULL, "%s gets a copy of its directory, old=%d",
+    TRACE(fleet->world, nullptr, "%s gets a copy of its directory, old=%d",
           machine_label(machine), is_old);
     machine_crash(machine, random_skewed(&fleet->random, 20 * MS, SECOND));
     if (is_old) {
@@ -207,11 +207,11 @@ static void start_twin(struct fleet *fleet, const struct machine *machine)
 {
     const struct fleet_host *host = fleet_host(fleet, machine);
     struct machine *copy =
-        host->has_image ? fleet_join(fleet, machine->name, machine->is_replica) : NULL;
-    if (copy == NULL) {
+        host->has_image ? fleet_join(fleet, machine->name, machine->is_replica) : nullptr;
+    if (copy == nullptr) {
         return;
     }
-    TRACE(fleet->world, NULL, "%s has a copy of its namesake's directory",
+    TRACE(fleet->world, nullptr, "%s has a copy of its namesake's directory",
           machine_label(copy));
     sim_disk_copy_image(copy->disk, machine->disk);
     sim_disk_move(copy->disk);
@@ -227,7 +227,7 @@ static void keep_images(struct fleet *fleet)
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
         struct fleet_host *host = &fleet->hosts[i];
         struct machine *machine = &fleet->machines.at[i];
-        if (machine->replica != NULL && !host->is_stray && !host->has_image &&
+        if (machine->replica != nullptr && !host->is_stray && !host->has_image &&
             host->is_member) {
             sim_disk_keep_image(machine->disk);
             host->has_image = true;
@@ -250,7 +250,7 @@ static void act(struct fleet *fleet)
     struct machine *machine = fleet_draw_running(fleet);
     struct machine *leader = fleet_leader(fleet);
     uint64_t action = random_below(&fleet->random, 33);
-    if (action < 6 || machine == NULL) {
+    if (action < 6 || machine == nullptr) {
         heal(fleet);
     } else if (action < 11) {
         join(fleet, machine);
@@ -261,7 +261,7 @@ static void act(struct fleet *fleet)
     } else if (action < 21) {
         request(fleet, machine, action < 19 ? PAXOS_CHANGE_PROMOTE : PAXOS_CHANGE_DEMOTE);
     } else if (action < 25) {
-        strike(fleet, action < 23 && leader != NULL ? leader : machine);
+        strike(fleet, action < 23 && leader != nullptr ? leader : machine);
     } else if (action < 27) {
         lose_disk(fleet, machine);
     } else if (action < 29) {
@@ -282,7 +282,7 @@ static bool is_formed(const struct fleet *fleet)
     bool has_log = true;
     for (uint32_t i = 0; i < fleet->machines.count; i++) {
         const struct replica *replica = fleet->machines.at[i].replica;
-        has_log = has_log && replica != NULL && replica_view(replica)->durable > 0;
+        has_log = has_log && replica != nullptr && replica_view(replica)->durable > 0;
     }
     return has_log;
 }
@@ -319,7 +319,7 @@ static void begin(struct fleet *fleet, struct world *world)
 bool members_run(struct world *world, uint64_t seed, bool is_tracing)
 {
     struct fleet *fleet = calloc(1, sizeof *fleet);
-    CHECK(fleet != NULL);
+    CHECK(fleet != nullptr);
     machines_reset_world(world, seed, is_tracing);
     judge_reset(&world->judge);
     begin(fleet, world);

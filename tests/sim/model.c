@@ -158,9 +158,9 @@ static void describe_step(const struct operation *step,
     if (step->number == OP_PUT) {
         put_number(out, " version", result->version);
     } else if (step->number == OP_CLEAR) {
-        char digits[DIGITS_MAX + 1] = {0};
+        char digits[DIGITS_MAX + 1] = {};
         memcpy(digits, result->value.data, result->value.bytes % sizeof digits);
-        put_number(out, " count", strtoull(digits, NULL, 10));
+        put_number(out, " count", strtoull(digits, nullptr, 10));
     }
     put_status(out, result->status);
 }
@@ -168,7 +168,7 @@ static void describe_step(const struct operation *step,
 static struct branches unpack(const struct command *command)
 {
     struct branches branches;
-    const char *reason = NULL;
+    const char *reason = nullptr;
     CHECK(branches_unpack(command->branches, &storage, &branches, &reason));
     return branches;
 }
@@ -183,8 +183,8 @@ static void describe_txn(const struct command *command,
     struct selected selected;
     if (response->result.status == CS_OK) {
         step += response->trace.branch == 2 ? branches.sizes[0].operation_count : 0;
-        if (branches.guards != NULL) {
-            selected = select_guarded(NULL, &branches, response->branch);
+        if (branches.guards != nullptr) {
+            selected = select_guarded(nullptr, &branches, response->branch);
             step = selected.steps;
             put_word(out, response->branch);
         }
@@ -299,7 +299,7 @@ static bool holds_for(const struct condition *condition, const struct model_item
 
 static bool holds(const struct model *model, const struct condition *condition)
 {
-    const struct model_item missing = {0};
+    const struct model_item missing = {};
     bool is_count = condition->what == CONDITION_COUNT;
     bool do_all_hold = true;
     int64_t count = 0;
@@ -327,7 +327,7 @@ static void sweep(struct model *model, uint64_t time_ms, uint64_t revision)
         if ((item->ttl_ms > 0 && item->deadline_ms <= time_ms) ||
             (item->lease != 0 && model->leases[item->lease].ttl_ms == 0) ||
             (item->is_owned && model->items[MODEL_OWNER].version == 0)) {
-            *item = (struct model_item){0};
+            *item = (struct model_item){};
             model->by_root[key] = model->is_root;
             model->revision = revision;
         }
@@ -341,7 +341,7 @@ bool model_expire(struct model *model, uint64_t time_ms)
     model->is_root = false;
     for (uint32_t id = 1; id <= MODEL_LEASES; id++) {
         if (model->leases[id].ttl_ms > 0 && model->leases[id].deadline_ms <= time_ms) {
-            model->leases[id] = (struct model_lease){0};
+            model->leases[id] = (struct model_lease){};
             has_ended = true;
         }
     }
@@ -400,7 +400,7 @@ static enum cs_status run_removal(struct model *model,
             if ((step->flags & OPERATION_PREV_ITEM) != 0) {
                 model_show(model, key, true, true, out);
             }
-            model->items[key] = (struct model_item){0};
+            model->items[key] = (struct model_item){};
             model->by_root[key] = model->is_root;
             model->revision = revision;
             count++;
@@ -471,13 +471,13 @@ static enum cs_status run_txn(struct model *model,
 {
     const struct condition *condition = branches->conditions;
     const struct operation *steps = branches->operations;
-    if (branches->guards != NULL) {
+    if (branches->guards != nullptr) {
         bool truths[GUARDED_MAX];
         for (uint32_t i = 0; i < branches->total.condition_count; i++) {
             truths[i] = holds(model, &condition[i]);
         }
         const struct selected selected =
-            select_guarded(truths, branches, view_of(NULL, 0));
+            select_guarded(truths, branches, view_of(nullptr, 0));
         enum cs_status status = check_steps(model, selected.steps, selected.count);
         if (status == CS_OK) {
             put_word(out, view_of(selected.decisions, selected.decision_count));
@@ -530,7 +530,7 @@ static enum cs_status run_lease(struct model *model,
         return is_grant ? CS_PRECONDITION : CS_NO_LEASE;
     }
     if (op->number == OP_LEASE_REVOKE) {
-        *lease = (struct model_lease){0};
+        *lease = (struct model_lease){};
         sweep(model, 0, model->revision + 1);
         return CS_DELETED;
     }

@@ -52,7 +52,7 @@ const char *outages_name(uint32_t fault)
         "cut-link",      "only-heartbeats", "short-outages", "flapping",
         "isolated-node", "deaf-leader",     "frozen-leader", "killed-leader",
         "leader-off",    "full-disk",       "stuck-disk"};
-    return fault < FAULTS ? NAMES[fault] : NULL;
+    return fault < FAULTS ? NAMES[fault] : nullptr;
 }
 
 struct outages {
@@ -92,7 +92,7 @@ take_answer(void *context, const struct machine *machine, const struct response 
     bool is_disk_bad = self->clients.has_sound_links && self->clients.settled_us == NEVER;
     if (is_disk_bad && machine->defect == MACHINE_SOUND && response_is_error(status) &&
         status_is_retryable(status)) {
-        report_fail(self->world, "H8", NULL, 0, NO_BALLOT,
+        report_fail(self->world, "H8", nullptr, 0, NO_BALLOT,
                     "%s: %s has a sound disk, and sends a client away with %s",
                     self->clients.fault, machine_label(machine), status_word(status));
     }
@@ -103,7 +103,7 @@ take_answer(void *context, const struct machine *machine, const struct response 
 static uint32_t draw_other(struct outages *self, uint32_t index)
 {
     uint32_t other = index;
-    while (other == index || self->machines.at[other].replica == NULL) {
+    while (other == index || self->machines.at[other].replica == nullptr) {
         other = (uint32_t)random_below(&self->random, self->machines.count);
     }
     return other;
@@ -114,7 +114,7 @@ static uint32_t find_leader(const struct outages *self)
 {
     for (uint32_t i = 0; i < self->machines.count; i++) {
         const struct replica *replica = self->machines.at[i].replica;
-        if (replica != NULL && replica_view(replica)->role == PAXOS_LEADER) {
+        if (replica != nullptr && replica_view(replica)->role == PAXOS_LEADER) {
             return i;
         }
     }
@@ -124,7 +124,7 @@ static uint32_t find_leader(const struct outages *self)
 static void put_large(struct outages *self)
 {
     uint32_t node = (uint32_t)random_below(&self->random, self->machines.count);
-    TRACE(self->world, NULL, "a large put at n%u", node);
+    TRACE(self->world, nullptr, "a large put at n%u", node);
     go_clients_put(&self->clients, node, LARGE_BYTES);
     go_clients_get(&self->clients, node);
     self->next_large_us += random_between(&self->random, MS, 2 * MS) * BULK_MS;
@@ -193,7 +193,7 @@ static void strike(struct outages *self, uint32_t leader, uint64_t end_us)
         random_permille(&self->random, 500) ? UINT32_MAX : 1u << leader | 1u << follower;
     enum ways ways = (enum ways)random_between(&self->random, WAY_OUT, WAYS_BOTH);
     const struct outage outage = draw_outage(self, end_us);
-    TRACE(self->world, NULL,
+    TRACE(self->world, nullptr,
           "fault: %s, leader=n%u follower=n%u node=n%u others=%x ways=%d port=%d "
           "down=%llu period=%llu",
           outages_name(self->fault), leader, follower, node, others, (int)ways,
@@ -232,7 +232,7 @@ static bool is_formed(const struct outages *self)
     bool is_served = true;
     for (uint32_t i = 0; i < self->machines.count; i++) {
         const struct service *service = self->machines.at[i].service;
-        is_served = is_served && service != NULL && service_serves_etcd(service);
+        is_served = is_served && service != nullptr && service_serves_etcd(service);
     }
     return is_served;
 }
@@ -244,7 +244,7 @@ static void form(struct outages *self)
         connections_turn(&self->connections);
         machines_turn(&self->machines);
         if (world->now_us > FORMED_MS * MS) {
-            report_fail(world, "L1", NULL, 0, NO_BALLOT, "the cluster does not form");
+            report_fail(world, "L1", nullptr, 0, NO_BALLOT, "the cluster does not form");
         }
     }
 }
@@ -278,7 +278,7 @@ static void heal(struct outages *self)
            !world->violation.is_found) {
         turn(self);
         if (world->now_us > healed_us + SERVED_MS * MS) {
-            report_fail(world, "L1", NULL, 0, NO_BALLOT, "%s: a client is not served",
+            report_fail(world, "L1", nullptr, 0, NO_BALLOT, "%s: a client is not served",
                         self->clients.fault);
         }
     }
@@ -293,14 +293,14 @@ static void play(struct outages *self)
     }
     if (self->machines.count == NODES_MAX && random_permille(&self->random, 300)) {
         uint32_t down = draw_other(self, find_leader(self));
-        TRACE(world, NULL, "n%u stays down", down);
+        TRACE(world, nullptr, "n%u stays down", down);
         machine_kill(&self->machines.at[down], NEVER);
     }
     draw_clients(self);
     pass_until(self, world->now_us + WARM_MS * MS + random_below(&self->random, SECOND));
     uint32_t leader = find_leader(self);
     if (leader == self->machines.count) {
-        report_fail(world, "L4", NULL, 0, NO_BALLOT,
+        report_fail(world, "L4", nullptr, 0, NO_BALLOT,
                     "no leader, though nothing is wrong");
     }
     if (world->violation.is_found) {
@@ -320,7 +320,7 @@ static void play(struct outages *self)
 bool outages_run(struct world *world, uint64_t seed, bool is_tracing)
 {
     struct outages *self = calloc(1, sizeof *self);
-    CHECK(self != NULL);
+    CHECK(self != nullptr);
     machines_reset_world(world, seed, is_tracing);
     self->world = world;
     random_init(&self->random, seed, 55);

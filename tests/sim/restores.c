@@ -87,7 +87,7 @@ struct restores {
 };
 
 #define FAIL(self, rule, ...)                                                            \
-    report_fail((self)->world, rule, NULL, 0, NO_BALLOT, __VA_ARGS__)
+    report_fail((self)->world, rule, nullptr, 0, NO_BALLOT, __VA_ARGS__)
 
 static struct cs_view key_of(uint64_t ticket, char key[KEY_BYTES])
 {
@@ -112,7 +112,7 @@ static struct cluster *find_cluster(struct restores *self, struct paxos_id id)
             return &self->clusters[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* C9: a cluster begins with one source, and no later restore becomes a part of it. */
@@ -124,7 +124,7 @@ static void judge_directory(struct restores *self, const struct machine *machine
         return;
     }
     struct cluster *cluster = find_cluster(self, config->cluster_id);
-    if (cluster == NULL) {
+    if (cluster == nullptr) {
         CHECK(self->cluster_count < CLUSTERS_MAX);
         cluster = &self->clusters[self->cluster_count++];
         *cluster = (struct cluster){.id = config->cluster_id,
@@ -192,7 +192,7 @@ judge_revision(struct restores *self, const struct cluster *cluster, uint64_t re
     }
     for (uint32_t i = 1; i <= self->write_count; i++) {
         const struct cluster *other = self->writes[i].cluster;
-        if (other != NULL && OPTIONS[other->first.source.word].jump == jump &&
+        if (other != nullptr && OPTIONS[other->first.source.word].jump == jump &&
             self->writes[i].revision == revision) {
             FAIL(self, "C10", "revision %llu was that of k%u before",
                  (unsigned long long)revision, i);
@@ -206,7 +206,7 @@ take_answer(void *context, const struct machine *machine, const struct response 
     struct restores *self = context;
     struct write *write = &self->writes[reply->id];
     if (reply->result.status != CS_CREATED) {
-        TRACE(self->world, NULL, "n%u refuses k%llu: %.*s", machine->seat,
+        TRACE(self->world, nullptr, "n%u refuses k%llu: %.*s", machine->seat,
               (unsigned long long)reply->id, (int)reply->detail.bytes,
               (const char *)reply->detail.data);
         return;
@@ -214,7 +214,7 @@ take_answer(void *context, const struct machine *machine, const struct response 
     judge_directory(self, machine);
     struct cluster *cluster =
         find_cluster(self, paxos_config_of(replica_core(machine->replica))->cluster_id);
-    TRACE(self->world, NULL, "n%u acknowledges k%llu, revision %llu", machine->seat,
+    TRACE(self->world, nullptr, "n%u acknowledges k%llu, revision %llu", machine->seat,
           (unsigned long long)reply->id, (unsigned long long)reply->revision);
     judge_kept(self, cluster, replica_state(machine->replica), write->sent_us, "I9");
     judge_revision(self, cluster, reply->revision);
@@ -236,7 +236,7 @@ static struct machine *draw_machine(struct restores *self)
 static void send_write(struct restores *self, struct machine *machine)
 {
     char key[KEY_BYTES];
-    if (machine->replica == NULL || self->write_count + 1 == WRITES_MAX) {
+    if (machine->replica == nullptr || self->write_count + 1 == WRITES_MAX) {
         return;
     }
     uint32_t ticket = ++self->write_count;
@@ -259,7 +259,7 @@ static void pass(struct restores *self, uint64_t time_us)
         }
         machines_turn(&self->machines);
         for (uint32_t seat = 0; seat < self->machines.count; seat++) {
-            if (self->machines.at[seat].replica != NULL) {
+            if (self->machines.at[seat].replica != nullptr) {
                 judge_directory(self, &self->machines.at[seat]);
             }
         }
@@ -310,7 +310,7 @@ static void recover(struct restores *self)
     uint32_t count = self->machines.count;
     uint32_t first = draw_machine(self)->seat;
     uint32_t voters = 0;
-    best.kv = NULL;
+    best.kv = nullptr;
     for (uint32_t i = 0; i < paxos_quorum_promise(count); i++) {
         struct machine *machine = &self->machines.at[(first + i) % count];
         struct error error;
@@ -322,23 +322,23 @@ static void recover(struct restores *self)
         if (sim_disk_counters_of(machine->disk).writes != writes) {
             FAIL(self, "M7", "recover wrote to the disk of n%u", machine->seat);
         }
-        bool is_same =
-            best.kv == NULL || atlas_same_id(next.head.cluster_id, best.head.cluster_id);
+        bool is_same = best.kv == nullptr ||
+                       atlas_same_id(next.head.cluster_id, best.head.cluster_id);
         voters += is_same && !next.is_learner;
         self->world->stats->recovered_undecided +=
             next.head.revision > next.decided_revision;
-        if (is_same && (best.kv == NULL || is_better(&next, &best))) {
+        if (is_same && (best.kv == nullptr || is_better(&next, &best))) {
             kv_destroy(&best.kv);
             best = next;
         } else {
             kv_destroy(&next.kv);
         }
     }
-    TRACE(self->world, NULL, "%u voters from n%u on are recovered", voters, first);
+    TRACE(self->world, nullptr, "%u voters from n%u on are recovered", voters, first);
     if (voters == paxos_quorum_promise(count)) {
         judge_kept(self, find_cluster(self, best.head.cluster_id), best.kv, NEVER, "M7");
     }
-    if (best.kv != NULL && self->file_count < FILES_MAX) {
+    if (best.kv != nullptr && self->file_count < FILES_MAX) {
         write_file(self, &best);
     }
     kv_destroy(&best.kv);
@@ -375,19 +375,19 @@ write_directory(struct restores *self, struct machine *machine, struct source so
     struct kv *kv = state_file_read(&reader, &error);
     struct snapshot_head head = reader.head;
     snapshot_reader_close(&reader);
-    CHECK(kv != NULL);
+    CHECK(kv != nullptr);
     beginning_prepare(kv, &head, OPTIONS[source.word].word,
                       (struct origin_loss){.jump = OPTIONS[source.word].jump});
     int code = restore_write(&machine->files, &(struct backup){.kv = kv, .head = head},
-                             &(struct source_note){0}, machines_draw_id(&self->machines),
-                             NULL, &error);
+                             &(struct source_note){}, machines_draw_id(&self->machines),
+                             nullptr, &error);
     kv_destroy(&kv);
     return code;
 }
 
 static void restore(struct restores *self, struct machine *machine, struct source source)
 {
-    TRACE(self->world, NULL, "n%u is restored from file %u, word %u", machine->seat,
+    TRACE(self->world, nullptr, "n%u is restored from file %u, word %u", machine->seat,
           source.file, source.word);
     wipe(self, machine, source);
     if (random_permille(&self->random, 200)) {
@@ -420,7 +420,7 @@ static void restore_all(struct restores *self)
 static void put_copy_back(struct restores *self, struct machine *machine)
 {
     if (self->copies[machine->seat].file != 0) {
-        TRACE(self->world, NULL, "n%u gets a copy of its restored directory",
+        TRACE(self->world, nullptr, "n%u gets a copy of its restored directory",
               machine->seat);
         replace_directory(self, machine, self->copies[machine->seat]);
         sim_disk_put_image_back(machine->disk);
@@ -441,12 +441,12 @@ static void act(struct restores *self)
     } else if (action == 6) {
         put_copy_back(self, machine);
     } else if (action == 7) {
-        TRACE(self->world, NULL, "n%u loses its disk", machine->seat);
-        wipe(self, machine, (struct source){0});
+        TRACE(self->world, nullptr, "n%u loses its disk", machine->seat);
+        wipe(self, machine, (struct source){});
     } else if (action < 10) {
         recover(self);
     } else {
-        TRACE(self->world, NULL, "n%u crashes", machine->seat);
+        TRACE(self->world, nullptr, "n%u crashes", machine->seat);
         machine_crash(machine, draw_pause_us(self));
     }
     pass(self, draw_pause_us(self));
@@ -456,7 +456,7 @@ static void act(struct restores *self)
 
 static bool is_level(const struct machine *machine)
 {
-    if (machine->replica == NULL) {
+    if (machine->replica == nullptr) {
         return false;
     }
     const struct paxos_view view = *replica_view(machine->replica);
@@ -467,11 +467,11 @@ static bool is_level(const struct machine *machine)
 static bool says_why(const struct restores *self, uint32_t seat)
 {
     const struct replica *replica = self->machines.at[seat].replica;
-    struct error advice = {0};
-    if (replica == NULL || !advice_add(replica, &advice)) {
+    struct error advice = {};
+    if (replica == nullptr || !advice_add(replica, &advice)) {
         return false;
     }
-    TRACE(self->world, NULL, "n%u says: %s", seat, advice.text);
+    TRACE(self->world, nullptr, "n%u says: %s", seat, advice.text);
     return true;
 }
 
@@ -509,7 +509,7 @@ static void end_seed(struct restores *self)
     }
     settle(self, false, "after all nodes were restored at once");
     if (machines->count > 2 && !self->world->violation.is_found) {
-        wipe(self, draw_machine(self), (struct source){0});
+        wipe(self, draw_machine(self), (struct source){});
         settle(self, false, "after a disk of the restored cluster was lost");
     }
     for (uint32_t seat = 0; seat < machines->count && !self->world->violation.is_found;
@@ -527,7 +527,7 @@ bool restores_run(struct world *world, uint64_t seed, bool is_tracing)
 {
     static const uint32_t COUNTS[] = {1, 2, 3, 3, 3, 3, 3, 5};
     struct restores *self = calloc(1, sizeof *self);
-    CHECK(self != NULL);
+    CHECK(self != nullptr);
     machines_reset_world(world, seed, is_tracing);
     self->world = world;
     random_init(&self->random, seed, 40);

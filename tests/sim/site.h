@@ -171,9 +171,9 @@ struct site {
 };
 
 #define SITE_FAIL(site, rule, ...)                                                       \
-    report_fail((site)->world, rule, NULL, 0, NO_BALLOT, __VA_ARGS__)
+    report_fail((site)->world, rule, nullptr, 0, NO_BALLOT, __VA_ARGS__)
 #define SITE_TRACE(site, server, format, ...)                                            \
-    TRACE((site)->world, NULL, "* %s " format, machine_label((server)->machine),         \
+    TRACE((site)->world, nullptr, "* %s " format, machine_label((server)->machine),      \
           __VA_ARGS__)
 
 static inline struct site_server *site_server_of(struct site *site,
@@ -196,7 +196,7 @@ void site_operate(struct site *site);
 
 #define EACH(server, site)                                                               \
     for (struct site_server * (server) = site_next_used(site, (site)->servers);          \
-         (server) != NULL; (server) = site_next_used(site, (server) + 1))
+         (server) != nullptr; (server) = site_next_used(site, (server) + 1))
 
 struct site_server *site_next_used(struct site *site, struct site_server *server);
 uint32_t site_bit_of(const struct site *site, const struct site_server *server);

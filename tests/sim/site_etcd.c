@@ -58,8 +58,8 @@ static struct site_member *find_leader(struct site *site)
 {
     struct site_etcd *etcd = site->etcd;
     uint64_t first = random_below(&site->random, SITE_NAMES);
-    etcd->leader = etcd->leader != NULL && etcd->leader->runs ? etcd->leader : NULL;
-    for (uint32_t i = 0; i < SITE_NAMES && etcd->leader == NULL; i++) {
+    etcd->leader = etcd->leader != nullptr && etcd->leader->runs ? etcd->leader : nullptr;
+    for (uint32_t i = 0; i < SITE_NAMES && etcd->leader == nullptr; i++) {
         campaign(etcd, &etcd->members[(first + i) % SITE_NAMES]);
     }
     return etcd->leader;
@@ -88,7 +88,7 @@ static uint32_t append(struct site *site, struct site_member *leader, uint32_t p
 void site_etcd_write(struct site *site)
 {
     struct site_member *leader = find_leader(site);
-    if (leader == NULL) {
+    if (leader == nullptr) {
         return;
     }
     uint32_t ticket = ++site->write_count;
@@ -96,7 +96,7 @@ void site_etcd_write(struct site *site)
     leader->log.writes.has[ticket] = leader->log.marked == 0; // the alarm refuses it
     uint32_t holders = append(site, leader, ARRIVES_PERMILLE);
     if (is_quorum(leader, holders) && leader->log.marked == 0) {
-        TRACE(site->world, NULL, "etcd acknowledges k%u on %x", ticket, holders);
+        TRACE(site->world, nullptr, "etcd acknowledges k%u on %x", ticket, holders);
         site->acknowledged.has[ticket] = true;
         site->counts->by_etcd++;
     }
@@ -105,10 +105,11 @@ void site_etcd_write(struct site *site)
 bool site_etcd_change(struct site *site, uint32_t members, uint32_t marked)
 {
     struct site_member *leader = find_leader(site);
-    if (leader == NULL || !is_quorum(leader, mask_running(site->etcd))) {
+    if (leader == nullptr || !is_quorum(leader, mask_running(site->etcd))) {
         return false;
     }
-    TRACE(site->world, NULL, "* etcd has the members %x, and marks %x", members, marked);
+    TRACE(site->world, nullptr, "* etcd has the members %x, and marks %x", members,
+          marked);
     leader->log.members = members;
     leader->log.marked = marked;
     (void)append(site, leader, 1000);
@@ -123,8 +124,8 @@ static bool finds_member(const struct site *site, uint32_t others)
     for (uint32_t i = 0; i < SITE_NAMES; i++) {
         // The probe lasts longer than a restart.
         const struct machine *machine = site->servers[i].machine;
-        running |= (uint32_t)(machine->replica != NULL || machine->start_at_us != NEVER)
-                   << i;
+        running |=
+            (uint32_t)(machine->replica != nullptr || machine->start_at_us != NEVER) << i;
     }
     return (running & others) != 0;
 }

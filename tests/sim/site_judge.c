@@ -36,7 +36,7 @@ bool site_has_write(const struct kv *kv, uint32_t ticket)
 {
     char key[KEY_BYTES];
     struct kv_item item;
-    return kv != NULL && kv_get(kv, key_of(ticket, key), &item) == CS_OK;
+    return kv != nullptr && kv_get(kv, key_of(ticket, key), &item) == CS_OK;
 }
 
 /* ---- disks ---- */
@@ -58,7 +58,7 @@ static bool read_files(const struct files *files, struct offline_replay *out)
 {
     struct wal_recovery log;
     struct error why;
-    out->kv = NULL;
+    out->kv = nullptr;
     return datadir_find_usage(files, &log) == USAGE_STARTED &&
            offline_replay_read_files(files, out, &why) == 0;
 }
@@ -128,7 +128,7 @@ void site_judge_old_files(struct site *site, struct site_server *server)
     server->incarnation = read_incarnation(site, server);
     server->is_replacing = true;
     server->planned = (struct site_beginning){};
-    server->before = (struct site_writes){0};
+    server->before = (struct site_writes){};
     if (!is_readmitted(server)) {
         add_disk(site, server, &server->before);
     }
@@ -136,13 +136,13 @@ void site_judge_old_files(struct site *site, struct site_server *server)
 
 void site_judge_new_files(struct site *site, struct site_server *server)
 {
-    struct site_writes after = {0};
+    struct site_writes after = {};
     if (!server->is_replacing) {
         return;
     }
     server->is_replacing = false;
     if (!atlas_same_id(server->incarnation, read_incarnation(site, server))) {
-        server->left = NULL;
+        server->left = nullptr;
         server->beginning = server->planned;
     }
     add_disk(site, server, &after);
@@ -156,8 +156,8 @@ void site_judge_new_files(struct site *site, struct site_server *server)
 
 void site_judge_disks(struct site *site, const struct site_server *doomed)
 {
-    struct site_writes kept = {0};
-    struct site_writes lost = {0};
+    struct site_writes kept = {};
+    struct site_writes lost = {};
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
         const struct site_server *server = &site->servers[i];
         if (server->is_used) {
@@ -179,7 +179,7 @@ static void
 inherit(struct site *site, const struct site_server *server, struct site_cluster *cluster)
 {
     const struct files files = copy_disk(site, server);
-    struct site_writes old = {0};
+    struct site_writes old = {};
     if (paxos_config_of(replica_core(server->machine->replica))->generation == 0) {
         old = server->restored;
     } else {
@@ -205,7 +205,7 @@ find_cluster(struct site *site, const struct site_server *server, struct paxos_i
     site_note_beginning(site, server, cluster);
     cluster->is_drill = server == &site->servers[SITE_DRILL];
     site->counts->drills += cluster->is_drill;
-    if (cluster->beginning.parent != NULL) {
+    if (cluster->beginning.parent != nullptr) {
         inherit(site, server, cluster);
     }
     return cluster;
@@ -214,7 +214,7 @@ find_cluster(struct site *site, const struct site_server *server, struct paxos_i
 void site_judge_run(struct site_server *server, const struct paxos_config *config)
 {
     const struct settings *settings = &server->process.settings;
-    server->cluster = NULL;
+    server->cluster = nullptr;
     server->served_us = 0;
     // A restart within the process may take long, so an order that lasts begins again.
     uint64_t now_us = server->machine->machines->world->now_us;
@@ -251,7 +251,7 @@ static void judge_founding(struct site *site, struct site_server *server)
     }
     if (has_order(site, server, kind)) {
         site->counts->ordered[kind]++;
-    } else if (kind == BOOTSTRAP_FOUND ? !server->may_found : site->etcd == NULL) {
+    } else if (kind == BOOTSTRAP_FOUND ? !server->may_found : site->etcd == nullptr) {
         SITE_FAIL(site, "unordered", "%s founds a cluster without such an order",
                   label(server));
     }
@@ -267,14 +267,14 @@ void site_judge_turn(struct site *site, struct site_server *server)
         judge_founding(site, server);
     }
     server->has_config = config->member_count > 0;
-    if (server->cluster != NULL || !server->has_config) {
+    if (server->cluster != nullptr || !server->has_config) {
         server->before_us = site->world->now_us;
     }
     // The copy of a lone node goes on by itself, and raises its revision (Z8).
-    if (server->cluster != NULL && config->is_adopted != 0) {
+    if (server->cluster != nullptr && config->is_adopted != 0) {
         server->cluster->has_gone_back = true;
     }
-    if (server->cluster != NULL || config->started == 0) {
+    if (server->cluster != nullptr || config->started == 0) {
         return;
     }
     server->cluster = find_cluster(site, server, config->cluster_id);
@@ -301,7 +301,7 @@ void site_write(struct site *site, struct site_server *server)
 
 bool site_is_serving(const struct site *site, const struct site_server *server)
 {
-    return server->machine->replica != NULL && server->served_us != 0 &&
+    return server->machine->replica != nullptr && server->served_us != 0 &&
            site->world->now_us < server->served_us + GAP_US;
 }
 
@@ -348,8 +348,8 @@ void site_take_answer(void *context,
     if (reply->id >= SITE_WRITES_MAX || reply->result.status != CS_CREATED) {
         return;
     }
-    CHECK(server->cluster != NULL);
-    TRACE(site->world, NULL, "%s acknowledges k%llu at revision %llu", label(server),
+    CHECK(server->cluster != nullptr);
+    TRACE(site->world, nullptr, "%s acknowledges k%llu at revision %llu", label(server),
           (unsigned long long)reply->id, (unsigned long long)reply->revision);
     if (server->cluster == server->left) {
         SITE_FAIL(site, "replaced", "%s has stopped at its successor, and serves again",
@@ -375,7 +375,7 @@ void site_take_answer(void *context,
 bool site_dials(const struct site_server *from, const struct site_server *to)
 {
     const struct machine *machine = from->machine;
-    if (machine->replica == NULL || from == to ||
+    if (machine->replica == nullptr || from == to ||
         mask_has(machine->cut, (uint32_t)(to->machine - machine->machines->at))) {
         return false;
     }
@@ -390,7 +390,7 @@ bool site_dials(const struct site_server *from, const struct site_server *to)
 
 static bool is_awake(const struct site *site, const struct site_server *server)
 {
-    return server->machine->replica != NULL &&
+    return server->machine->replica != nullptr &&
            server->machine->paused_until_us <= site->world->now_us;
 }
 
@@ -460,7 +460,7 @@ static bool is_given_up(const struct site *site,
                     has_reached(site, other, survivor) && !survivor->is_copy &&
                     !other->is_copy && other->left != survivor->cluster;
     return !is_voter_for(survivor, other) ||
-           (!is_heard && strstr(names, other->machine->name) != NULL);
+           (!is_heard && strstr(names, other->machine->name) != nullptr);
 }
 
 static void judge_survivor(struct site *site, const struct site_server *server)
@@ -468,7 +468,7 @@ static void judge_survivor(struct site *site, const struct site_server *server)
     struct offline_replay own;
     struct offline_replay theirs;
     site->counts->ordered[BOOTSTRAP_RECOVER]++;
-    if (server->cluster == NULL || !site_read(site, server, &own)) {
+    if (server->cluster == nullptr || !site_read(site, server, &own)) {
         return;
     }
     for (const struct site_server *other = site->servers;
@@ -496,7 +496,7 @@ static void judge_callers(struct site *site, const struct site_server *server)
 {
     for (const struct site_server *other = site->servers;
          other < site->servers + SITE_NAMES; other++) {
-        if (other->cluster != NULL && other->served_us != 0 && !other->is_copy &&
+        if (other->cluster != nullptr && other->served_us != 0 && !other->is_copy &&
             site->world->now_us > other->apart_us[server - site->servers] + CALLED_US) {
             SITE_FAIL(site, "write-lost",
                       "%s begins again, although %s has data and calls it", label(server),
@@ -509,14 +509,14 @@ static void judge_stop(struct site *site, const struct site_server *server)
 {
     const struct paxos_id named =
         server->process.found.peer_facts.other; // in its message
-    const struct site_cluster *successor = NULL;
+    const struct site_cluster *successor = nullptr;
     for (uint32_t i = 0; i < site->cluster_count; i++) {
         successor =
             atlas_same_id(site->clusters[i]->id, named) ? site->clusters[i] : successor;
     }
     site->counts->late_stops +=
-        successor != NULL && successor->beginning.parent != server->cluster;
-    if (successor == NULL || successor->store != server->cluster->store ||
+        successor != nullptr && successor->beginning.parent != server->cluster;
+    if (successor == nullptr || successor->store != server->cluster->store ||
         site_is_later(server->cluster, successor)) {
         SITE_FAIL(site, "stopped", "%s leaves a cluster that has no such successor",
                   label(server));
@@ -528,7 +528,7 @@ static void judge_stop(struct site *site, const struct site_server *server)
 
 void site_judge_refusal(struct site *site, const struct site_server *server)
 {
-    if (server->process.plan.reason == WHY_REPLACED && server->left == NULL) {
+    if (server->process.plan.reason == WHY_REPLACED && server->left == nullptr) {
         SITE_FAIL(site, "stopped", "%s refuses files that no successor has stopped",
                   label(server));
     }
@@ -539,7 +539,7 @@ static void
 judge_order(struct site *site, struct site_server *server, enum start_action action)
 {
     uint64_t kind = action == DO_RESTORE ? BOOTSTRAP_RESTORE : BOOTSTRAP_RECOVER;
-    if (site->etcd != NULL) {
+    if (site->etcd != nullptr) {
         return;
     }
     if (!has_order(site, server, kind)) {
@@ -562,7 +562,8 @@ void site_judge_plan(struct site *site, struct site_server *server)
     }
     if (action == DO_FOUND) {
         judge_callers(site, server);
-    } else if (action == DO_YIELD || (action == DO_SET_ASIDE && server->left == NULL)) {
+    } else if (action == DO_YIELD ||
+               (action == DO_SET_ASIDE && server->left == nullptr)) {
         judge_stop(site, server);
     }
     if (server->process.plan.reason == WHY_REPLACED) {

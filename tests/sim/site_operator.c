@@ -17,7 +17,7 @@ enum { ACTIONS = 8, REMEDIES = 8, TICK_MS = 100, WRITE_TICKS = 8, FINISH_S = 30 
 
 struct site_server *site_next_used(struct site *site, struct site_server *server)
 {
-    return server < site->servers + SITE_NAMES && server->is_used ? server : NULL;
+    return server < site->servers + SITE_NAMES && server->is_used ? server : nullptr;
 }
 
 uint32_t site_bit_of(const struct site *site, const struct site_server *server)
@@ -56,17 +56,17 @@ static uint64_t draw_pause_us(struct site *site)
 static void tick(struct site *site)
 {
     const struct site_cluster *drill = site->servers[SITE_DRILL].cluster;
-    uint32_t hidden = drill != NULL && drill->is_drill ? 0 : 1u << SITE_DRILL;
+    uint32_t hidden = drill != nullptr && drill->is_drill ? 0 : 1u << SITE_DRILL;
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
         struct machine *machine = &site->machines.at[i];
         machine->cut = mask_has(site->side, i) ? ~site->side : site->side;
         machine->cut |=
             mask_has(hidden, i) && !site->is_drill_heard ? UINT32_MAX : hidden;
         if (site->world->now_us / (TICK_MS * MS) % WRITE_TICKS == i &&
-            !mask_has(hidden, i) && machine->replica != NULL &&
+            !mask_has(hidden, i) && machine->replica != nullptr &&
             machine->paused_until_us <= site->world->now_us) {
             site_write(site, &site->servers[i]);
-            if (site->etcd == NULL && site_is_serving(site, &site->servers[i]) &&
+            if (site->etcd == nullptr && site_is_serving(site, &site->servers[i]) &&
                 chance(site, 250)) {
                 site_change_credential(site, &site->servers[i]);
             }
@@ -91,7 +91,7 @@ void site_pass(struct site *site, uint64_t time_us)
 
 void site_stop(struct site *site, struct site_server *server)
 {
-    if (server->machine->replica != NULL) {
+    if (server->machine->replica != nullptr) {
         SITE_TRACE(site, server, "%s", "is stopped");
     }
     machine_stop(server->machine, NEVER);
@@ -116,14 +116,14 @@ void site_wipe(struct site *site, struct site_server *server)
     site_judge_disks(site, server);
     sim_disk_reset(server->machine->disk, random_draw(&site->random));
     server->lost_us = site->world->now_us;
-    server->left = server->cluster = NULL;
+    server->left = server->cluster = nullptr;
     server->beginning = (struct site_beginning){};
     server->is_replacing = server->is_copy = false;
 }
 
 static void split(struct site *site, uint32_t side)
 {
-    TRACE(site->world, NULL, "* the servers %x are cut off", side);
+    TRACE(site->world, nullptr, "* the servers %x are cut off", side);
     site->side = side;
 }
 
@@ -141,7 +141,8 @@ static void heal(struct site *site, struct site_server *unused)
     split(site, 0);
     EACH(server, site)
     {
-        if (server->machine->replica == NULL && server->machine->start_at_us == NEVER) {
+        if (server->machine->replica == nullptr &&
+            server->machine->start_at_us == NEVER) {
             site_restart(site, server);
         }
     }
@@ -154,7 +155,7 @@ void site_strike(struct site *site, struct site_server *server)
     SITE_TRACE(site, server, "%s", kind == 0 ? "freezes" : "crashes");
     if (kind == 0) {
         server->machine->paused_until_us =
-            server->machine->replica != NULL ? site->world->now_us + down_us : 0;
+            server->machine->replica != nullptr ? site->world->now_us + down_us : 0;
     } else if (kind == 1) {
         server->machine->fails_in_commit = true;
     } else {
@@ -267,7 +268,7 @@ static void order_blindly(struct site *site, struct site_server *server)
 
 static void calm_down(struct site *site)
 {
-    TRACE(site->world, NULL, "* the faults end");
+    TRACE(site->world, nullptr, "* the faults end");
     site->machines.is_calm = true;
     site_end_commands(site);
     EACH(server, site)
@@ -276,13 +277,13 @@ static void calm_down(struct site *site)
         server->machine->fails_in_commit = false;
         server->machine->start_at_us = server->process.is_again ? 0 : NEVER;
     }
-    heal(site, NULL);
+    heal(site, nullptr);
 }
 
 bool site_do_all_serve(struct site *site)
 {
     uint32_t serving = 0;
-    return site_find_winner(site, &serving) != NULL && serving == site_mask_used(site);
+    return site_find_winner(site, &serving) != nullptr && serving == site_mask_used(site);
 }
 
 /* A disk that is lost while the cluster starts may take its quorum away. */
@@ -293,7 +294,7 @@ static bool has_lost_member(struct site *site, uint64_t since_us)
     EACH(server, site)
     {
         has_loss |= server->lost_us > since_us;
-        has_cluster |= server->cluster != NULL;
+        has_cluster |= server->cluster != nullptr;
     }
     return has_loss && has_cluster;
 }
@@ -339,9 +340,9 @@ static void rebuild(struct site *site, struct site_server *survivor)
 {
     bool recovers = site_do_all_serve(site) && chance(site, 500);
     const struct site_backup *backup =
-        chance(site, 700) ? site_save_backup(site, survivor) : NULL;
+        chance(site, 700) ? site_save_backup(site, survivor) : nullptr;
     const struct bootstrap_order order = recovers ? site_order_recovery(site, survivor, 0)
-                                         : backup != NULL
+                                         : backup != nullptr
                                              ? site_order_restore(site, backup)
                                              : draw_founding(site);
     if (!site->waits) {
@@ -364,7 +365,7 @@ static void restore(struct site *site, struct site_server *source)
 {
     const struct site_backup *backup = site_save_backup(site, source);
     const struct bootstrap_order order =
-        backup != NULL ? site_order_restore(site, backup) : draw_founding(site);
+        backup != nullptr ? site_order_restore(site, backup) : draw_founding(site);
     EACH(server, site)
     {
         if (chance(site, server->settings.is_unlisted ? 300 : 900)) {
@@ -432,7 +433,7 @@ static void delete_note(struct site *site, struct site_server *server)
     site_stop(site, server);
     SITE_TRACE(site, server, "%s", "loses the note of its successor");
     CHECK(note_remove(&server->machine->files, NOTE_REPLACED) == 0);
-    server->left = NULL;
+    server->left = nullptr;
     site->counts->undone++;
 }
 
@@ -446,12 +447,12 @@ static void recover_after_outage(struct site *site, struct site_server *survivor
     }
     force(site, survivor);
     site_pass(site, 2 * SECOND);
-    heal(site, NULL);
+    heal(site, nullptr);
     site_pass(site, 4 * SECOND);
     site_stop(site, survivor);
     EACH(server, site)
     {
-        if (is_mistake && server->left != NULL) {
+        if (is_mistake && server->left != nullptr) {
             delete_note(site, server);
         }
         if (server != survivor) {
@@ -491,7 +492,7 @@ static void recover_by_order(struct site *site, struct site_server *survivor)
 static void drill(struct site *site, struct site_server *original)
 {
     struct site_server *copy = &site->servers[SITE_DRILL];
-    if (original->machine->replica == NULL || original->cluster == NULL ||
+    if (original->machine->replica == nullptr || original->cluster == nullptr ||
         copy->is_used) {
         return;
     }
@@ -528,7 +529,7 @@ static void drill(struct site *site, struct site_server *original)
 static void restore_twice(struct site *site, struct site_server *founder)
 {
     const struct site_backup *backup = site_save_backup(site, founder);
-    if (backup == NULL || !site->waits || mask_count(site_mask_used(site)) < 3) {
+    if (backup == nullptr || !site->waits || mask_count(site_mask_used(site)) < 3) {
         return;
     }
     site_end_commands(site);
@@ -536,7 +537,7 @@ static void restore_twice(struct site *site, struct site_server *founder)
     {
         site_stop(site, server);
     }
-    for (uint32_t round = 0; round < 2 && backup != NULL; round++) {
+    for (uint32_t round = 0; round < 2 && backup != nullptr; round++) {
         const struct bootstrap_order order = site_order_restore(site, backup);
         site_wipe(site, founder);
         founder->listed = site_bit_of(site, founder);
@@ -550,7 +551,7 @@ static void restore_twice(struct site *site, struct site_server *founder)
         site_end_commands(site);
         backup = chance(site, 500) ? site_save_backup(site, founder) : backup;
     }
-    heal(site, NULL);
+    heal(site, nullptr);
     site_pass(site, 8 * SECOND);
 }
 
@@ -595,12 +596,13 @@ static void end_seed(struct site *site)
          round++) {
         site_pass(site, 10 * SECOND);
         if (site_do_all_serve(site)) {
-            site_judge_disks(site, NULL);
+            site_judge_disks(site, nullptr);
             return;
         }
-        site_remedy(site, NULL);
+        site_remedy(site, nullptr);
         if (round == REMEDIES / 2) {
-            tidy_up(site, NULL); // the settings of a serving node may have an old address
+            tidy_up(site,
+                    nullptr); // the settings of a serving node may have an old address
         }
     }
     SITE_FAIL(site, "no-cluster",
@@ -618,7 +620,7 @@ void site_operate(struct site *site)
         (void)snprintf(server->settings.secret, sizeof server->settings.secret, "%s",
                        site->waits ? "secret" : "");
     }
-    heal(site, NULL);
+    heal(site, nullptr);
     site_pass(site, 2 * SECOND + draw_pause_us(site));
     if (!is_trial) {
         const struct bootstrap_order order = site_order_founding(site);

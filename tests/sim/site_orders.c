@@ -30,12 +30,12 @@ const struct site_backup *site_save_backup(struct site *site, struct site_server
     struct site_backup *file = &site->backups[site->backup_count % SITE_BACKUPS];
     struct offline_replay replay;
     struct backup backup;
-    if (server->cluster == NULL || !site_read(site, server, &replay)) {
-        return NULL;
+    if (server->cluster == nullptr || !site_read(site, server, &replay)) {
+        return nullptr;
     }
     kv_destroy(&replay.kv);
     if (!atlas_same_id(replay.head.cluster_id, server->cluster->id)) {
-        return NULL; // it was recovered, and has not run since
+        return nullptr; // it was recovered, and has not run since
     }
     SITE_TRACE(site, server, "%s", "gives a backup");
     sim_disk_keep_image(site->scratch);
@@ -92,7 +92,7 @@ struct bootstrap_order site_order_recovery(struct site *site,
                                            uint32_t given_up)
 {
     struct bootstrap_order order = {.kind = BOOTSTRAP_RECOVER};
-    struct error names = {0};
+    struct error names = {};
     EACH(server, site)
     {
         if ((given_up & site_bit_of(site, server)) != 0) {
@@ -132,7 +132,7 @@ static bool is_refused(const struct site_server *server)
     struct error text;
     enum start_reason reason = server->process.plan.warnings[WARNING_OF_BOOTSTRAP];
     return reason != WHY_NONE && reason != WHY_ORDER_NO_FOUNDER &&
-           start_explain(reason, &(struct start_word){0}, &text) != ENGINE_EXIT_OK;
+           start_explain(reason, &(struct start_word){}, &text) != ENGINE_EXIT_OK;
 }
 
 /* False: the node does not respond. */
@@ -145,7 +145,7 @@ static bool ask(struct site *site,
     const struct disk_facts *found = &server->process.found;
     const bool *facts = found->peer_facts.start.facts;
     uint64_t now_ms = site->world->now_us / MS;
-    if (machine->replica == NULL || machine->paused_until_us > site->world->now_us ||
+    if (machine->replica == nullptr || machine->paused_until_us > site->world->now_us ||
         (!site->machines.is_calm && random_permille(&site->random, LOSS_PERMILLE))) {
         return false;
     }
@@ -176,7 +176,7 @@ struct site_command *site_command(struct site *site,
 {
     struct site_command *command =
         &site->commands[site->commands[1].until_us < site->commands[0].until_us];
-    TRACE(site->world, NULL,
+    TRACE(site->world, nullptr,
           "* bootstrap to %x for %llu ms: kind=%d from=%.8s%s give-up=%s jump=%s",
           targets, (unsigned long long)(time_us / MS), (int)order->kind, order->source,
           order->survivor, order->given_up, order->jump);
@@ -228,7 +228,7 @@ ask_all(struct site *site, const struct site_command *command, struct replies *o
 static void run_command(struct site *site, struct site_command *command)
 {
     struct bootstrap_order *order = &command->order;
-    struct replies replies = {0};
+    struct replies replies = {};
     const struct bootstrap_report *survivor = &replies.survivor;
     ask_all(site, command, &replies);
     bool is_needless = survivor->has_quorum && !survivor->is_recovered;

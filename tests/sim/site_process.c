@@ -110,7 +110,7 @@ static bool recover(struct site *site,
                     const struct settings *settings,
                     const struct bootstrap_order *order)
 {
-    struct offline_replay survivor = {0};
+    struct offline_replay survivor = {};
     struct recover_job job = {settings, &server->machine->files, &survivor,
                               .chance.wall_us = WALL_US + site->world->now_us,
                               .order = order};
@@ -120,8 +120,8 @@ static bool recover(struct site *site,
     bool is_done = recover_read(&job, &why) == 0 && survivor.damage.text[0] == '\0';
     if (is_done) {
         site_plan_beginning(site, server, &survivor,
-                            order != NULL && order->kind != 0 ? order->jump
-                                                              : settings->jump);
+                            order != nullptr && order->kind != 0 ? order->jump
+                                                                 : settings->jump);
         is_done = recover_write(&job, &why) == 0;
     }
     kv_destroy(&survivor.kv);
@@ -135,7 +135,7 @@ bool site_force(struct site *site, struct site_server *server)
     site_judge_new_files(site, server);
     site_judge_old_files(site, server);
     maybe_interrupt(site, server);
-    bool is_done = recover(site, server, &server->settings, NULL);
+    bool is_done = recover(site, server, &server->settings, nullptr);
     site->counts->forced += is_done;
     return !was_interrupted(site, server) && is_done;
 }
@@ -147,7 +147,7 @@ static bool restore(struct site *site, struct site_server *server)
     const struct files *files = &server->machine->files;
     const struct beginning_order options =
         beginning_order_of(order, WALL_US + site->world->now_us);
-    struct backup backup = {0};
+    struct backup backup = {};
     struct error why;
     bool is_read = site_read_backup(site, order, &backup);
     for (uint32_t i = 0; i < SITE_WRITES_MAX; i++) {
@@ -191,7 +191,7 @@ replace_files(struct site *site, struct site_server *server, enum start_action a
     }
     if (action == DO_SET_ASIDE) {
         uint64_t survivor = member_name_digest(known->order.survivor);
-        if (member_index_find_node(&process->settings, survivor) == NULL) {
+        if (member_index_find_node(&process->settings, survivor) == nullptr) {
             members_writer_read(files, &process->sources.told);
         }
         return datadir_replace(files, &(struct datadir_change){.fate = FATE_RECOVERY},
@@ -350,7 +350,7 @@ run(struct site *site, struct site_server *server, const struct wal_recovery *re
     settings.address_book = &seating->address_book;
     settings.expects_returning = process->settings.is_rejoin;
     settings.rank =
-        process->is_pending ? &site_member_of(site, server)->takeover.rank : NULL;
+        process->is_pending ? &site_member_of(site, server)->takeover.rank : nullptr;
     settings.never_founds = facts[SET_ETCD] && facts[SET_JOIN];
     settings.is_unlisted = process->settings.is_unlisted;
     settings.core.member_count = seating->member_count;
@@ -404,7 +404,7 @@ void site_start(void *context, struct machine *machine)
     if (!server->process.is_again) {
         site_end_process(server);
         server->process.settings = server->settings;
-        if (site->etcd != NULL && !site_etcd_choose(site, server)) {
+        if (site->etcd != nullptr && !site_etcd_choose(site, server)) {
             return;
         }
     }

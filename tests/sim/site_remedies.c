@@ -7,7 +7,7 @@
 
 const struct site_cluster *site_find_winner(struct site *site, uint32_t *out_serving)
 {
-    const struct site_cluster *winner = NULL;
+    const struct site_cluster *winner = nullptr;
     *out_serving = 0;
     EACH(server, site)
     {
@@ -30,7 +30,7 @@ const struct site_cluster *site_find_winner(struct site *site, uint32_t *out_ser
 static void
 lead_to(struct site *site, struct site_server *server, const struct site_cluster *cluster)
 {
-    if (server->has_exited || server->cluster != cluster || server->left != NULL ||
+    if (server->has_exited || server->cluster != cluster || server->left != nullptr ||
         server->process.plan.warnings[WARNING_OF_CLUSTERS] == WHY_DROPPED_BY_COPY) {
         site_wipe(site, server);
     }
@@ -41,18 +41,18 @@ lead_to(struct site *site, struct site_server *server, const struct site_cluster
 
 static struct site_server *find_survivor(struct site *site)
 {
-    struct site_server *best = NULL;
-    struct survivor_log newest = {0};
+    struct site_server *best = nullptr;
+    struct survivor_log newest = {};
     struct offline_replay found;
     EACH(server, site)
     {
-        if (server->has_exited || server->cluster == NULL || server->left != NULL ||
+        if (server->has_exited || server->cluster == nullptr || server->left != nullptr ||
             !site_read(site, server, &found)) {
             continue;
         }
         const struct survivor_log log = {found.accepted, true, found.length,
                                          found.decided};
-        if (best == NULL ||
+        if (best == nullptr ||
             (server->cluster == best->cluster && survivor_is_newer(&log, &newest))) {
             best = server;
             newest = log;
@@ -66,11 +66,11 @@ static struct site_server *find_survivor(struct site *site)
 static void begin_again(struct site *site)
 {
     const struct site_server *survivor = find_survivor(site);
-    if (survivor == NULL) {
+    if (survivor == nullptr) {
         EACH(server, site)
         {
             site_wipe(site, server);
-            lead_to(site, server, NULL);
+            lead_to(site, server, nullptr);
         }
         (void)site_command(site, &(struct bootstrap_order){.kind = BOOTSTRAP_FOUND},
                            site_mask_used(site), COMMAND_US);
@@ -96,11 +96,11 @@ void site_remedy(struct site *site, struct site_server *unused)
     const struct site_cluster *winner = site_find_winner(site, &serving);
     EACH(server, site)
     {
-        if (winner != NULL && (serving & site_bit_of(site, server)) == 0) {
+        if (winner != nullptr && (serving & site_bit_of(site, server)) == 0) {
             lead_to(site, server, winner);
         }
     }
-    if (winner == NULL) {
+    if (winner == nullptr) {
         begin_again(site);
     }
 }

@@ -110,7 +110,8 @@ static void swap_all(struct site *site, uint32_t first)
 {
     for (uint32_t i = 0; i < SITE_NAMES; i++) {
         uint32_t at = (first + i) % SITE_NAMES;
-        if (mask_has(mask_left(site), at) && site->servers[at].machine->replica == NULL) {
+        if (mask_has(mask_left(site), at) &&
+            site->servers[at].machine->replica == nullptr) {
             swap(site, at);
             pass(site, random_below(&site->random, 3) * 100 * MS);
         }
@@ -179,7 +180,7 @@ static void crash(struct site *site, uint32_t at)
 {
     struct site_server *server = &site->servers[at];
     site->etcd->members[at].runs = false;
-    if (server->machine->replica != NULL) {
+    if (server->machine->replica != nullptr) {
         SITE_TRACE(site, server, "%s", "crashes");
         machine_crash(server->machine, random_skewed(&site->random, 20 * MS, 5 * SECOND));
         site_end_process(server);
@@ -194,7 +195,7 @@ static void cut_off(struct site *site, uint32_t at)
 static bool has_config(const struct site *site, uint32_t at)
 {
     const struct replica *replica = site->servers[at].machine->replica;
-    return replica != NULL && paxos_config_of(replica_core(replica))->member_count > 0;
+    return replica != nullptr && paxos_config_of(replica_core(replica))->member_count > 0;
 }
 
 /* The power fails while the cluster forms, and the operator may then go back to etcd. */
@@ -354,9 +355,9 @@ static bool says(const struct site_server *server, const char *words)
     struct error text;
     for (size_t i = 0; i < START_WARNINGS; i++) {
         (void)start_explain(server->has_exited ? plan->reason : plan->warnings[i],
-                            &(const struct start_word){0}, &text);
-        if ((server->has_exited || server->machine->replica != NULL) &&
-            strstr(text.text, words) != NULL) {
+                            &(const struct start_word){}, &text);
+        if ((server->has_exited || server->machine->replica != nullptr) &&
+            strstr(text.text, words) != nullptr) {
             return true;
         }
     }
@@ -383,7 +384,7 @@ static uint32_t find_speaker(const struct site *site, const char *words, uint32_
 static bool follow(struct site *site, const struct remedy *remedy)
 {
     uint32_t first = draw_left(site);
-    for (; remedy->words != NULL; remedy++) {
+    for (; remedy->words != nullptr; remedy++) {
         uint32_t at = find_speaker(site, remedy->words, first);
         if (at == SITE_NAMES) {
             continue;
@@ -404,7 +405,7 @@ static void apply_remedy(struct site *site)
         {"use the flag there", force_newer},
         {"stop all other members and restart this node", force_alone},
         {"{join}", join},
-        {0},
+        {},
     };
     static const struct remedy ONCE_ALL_RUN[] = {
         {"give up the data of the waiting members", drop_waiting},
@@ -412,12 +413,12 @@ static void apply_remedy(struct site *site)
         {"The members differ", swap_again},
         {"an initial-cluster that omits it", restore_again},
         {"run etcdctl member remove", drop_lost},
-        {0},
+        {},
     };
     bool do_all_run = true;
     EACH_LEFT(i, site)
     {
-        do_all_run = do_all_run && site->servers[i].machine->replica != NULL;
+        do_all_run = do_all_run && site->servers[i].machine->replica != nullptr;
     }
     if (follow(site, AT_ONCE)) {
         return;
@@ -448,12 +449,13 @@ static void act(struct site *site, bool loses_machines)
 
 static void end_faults(struct site *site)
 {
-    TRACE(site->world, NULL, "* the faults end");
+    TRACE(site->world, nullptr, "* the faults end");
     site->machines.is_calm = true;
     site->side = 0;
     EACH_LEFT(i, site)
     {
-        if (!site->etcd->members[i].runs && site->servers[i].machine->replica == NULL) {
+        if (!site->etcd->members[i].runs &&
+            site->servers[i].machine->replica == nullptr) {
             swap(site, i);
         }
     }

@@ -21,8 +21,8 @@ add_writes(struct site *site, const struct site_server *server, struct site_writ
 
 void site_judge_loss(struct site *site, const struct site_server *doomed)
 {
-    struct site_writes kept = {0};
-    struct site_writes lost = {0};
+    struct site_writes kept = {};
+    struct site_writes lost = {};
     EACH(server, site)
     {
         add_writes(site, server, server == doomed ? &lost : &kept);

@@ -53,7 +53,7 @@ struct slow {
 };
 
 #define FAIL(self, rule, format, ...)                                                    \
-    report_fail((self)->world, rule, NULL, 0, NO_BALLOT, "syncs of %llu ms: " format,    \
+    report_fail((self)->world, rule, nullptr, 0, NO_BALLOT, "syncs of %llu ms: " format, \
                 (unsigned long long)((self)->sync_us / MS), __VA_ARGS__)
 
 /* ---- hooks ---- */
@@ -121,7 +121,7 @@ take_answer(void *context, const struct machine *machine, const struct response 
 
 static bool is_serving(const struct slow *self, uint32_t index)
 {
-    return self->machines.at[index].replica != NULL && (self->gone >> index & 1) == 0;
+    return self->machines.at[index].replica != nullptr && (self->gone >> index & 1) == 0;
 }
 
 static uint32_t count_ready(const struct slow *self)
@@ -189,7 +189,7 @@ static void await_write(struct slow *self, uint64_t bound_us, const char *after)
                  (unsigned long long)(bound_us / MS), after);
         }
     }
-    TRACE(world, NULL, "served: %.1f sync times of %llu ms after %s",
+    TRACE(world, nullptr, "served: %.1f sync times of %llu ms after %s",
           (double)(world->now_us - began_us) / (double)self->sync_us,
           (unsigned long long)(self->sync_us / MS), after);
 }
@@ -226,7 +226,7 @@ static void crash(struct slow *self, uint32_t index, uint64_t down_us)
     machine_crash(&self->machines.at[index], down_us);
     for (uint32_t i = 0; i < self->machines.count; i++) {
         const struct machine *other = &self->machines.at[i];
-        if (other->replica != NULL) {
+        if (other->replica != nullptr) {
             replica_on_peer_lost(other->replica, index, self->world->now_us / MS);
         }
     }
@@ -252,7 +252,7 @@ static void strike(struct slow *self, enum fault fault)
     uint64_t bound_us = FAILOVER_SYNCS * self->sync_us;
     uint64_t frozen_us = SILENCE_MS * MS + ELECTION_SYNCS * self->sync_us;
     bound_us = fault == FREEZE && frozen_us > bound_us ? frozen_us : bound_us;
-    TRACE(self->world, NULL, "fault: %s", FAULT_NAMES[fault]);
+    TRACE(self->world, nullptr, "fault: %s", FAULT_NAMES[fault]);
     self->gone = fault <= STOP ? 1u << leader : 0;
     if (fault == STICK_ALL) {
         stick_all(self);
@@ -338,7 +338,7 @@ static void play(struct slow *self)
     self->write_us = writes_us[random_below(random, 3)];
     pass(self, random_below(random, 2 * SECOND));
     self->slow_at_us = self->slow_at_us == 0 ? 0 : self->world->now_us;
-    TRACE(self->world, NULL, "slow: varying=%d ramp=%llu ms, a write every %llu ms",
+    TRACE(self->world, nullptr, "slow: varying=%d ramp=%llu ms, a write every %llu ms",
           self->is_varying, (unsigned long long)(self->ramp_us / MS),
           (unsigned long long)(self->write_us / MS));
     if (random_permille(random, 700)) { // otherwise slowness and fault begin together
@@ -358,7 +358,7 @@ static void play(struct slow *self)
 bool slow_disks_run(struct world *world, uint64_t seed, bool is_tracing)
 {
     struct slow *self = calloc(1, sizeof *self);
-    CHECK(self != NULL);
+    CHECK(self != nullptr);
     machines_reset_world(world, seed, is_tracing);
     self->world = world;
     random_init(&self->random, seed, 47);

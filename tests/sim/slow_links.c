@@ -32,7 +32,7 @@ struct slow_links {
 };
 
 #define FAIL(self, rule, ...)                                                            \
-    report_fail((self)->world, rule, NULL, 0, NO_BALLOT, __VA_ARGS__)
+    report_fail((self)->world, rule, nullptr, 0, NO_BALLOT, __VA_ARGS__)
 
 static uint64_t
 transmit(void *context, uint32_t from, uint32_t to, bool is_urgent, size_t bytes)
@@ -113,7 +113,7 @@ static void maybe_slow_down(struct slow_links *self, uint32_t from, uint32_t to)
     uint64_t crossing_ms =
         random_between(&self->random, CROSSING_MIN_MS, CROSSING_MAX_MS);
     if (from != to && random_permille(&self->random, 700)) {
-        TRACE(self->world, NULL, "a value takes %u ms from n%u to n%u",
+        TRACE(self->world, nullptr, "a value takes %u ms from n%u to n%u",
               (unsigned)crossing_ms, from, to);
         self->connections.directions[from][to].bytes_per_s =
             (uint64_t)VALUE_BYTES * 1000 / crossing_ms;
@@ -150,7 +150,7 @@ static void play(struct slow_links *self)
 bool slow_links_run(struct world *world, uint64_t seed, bool is_tracing)
 {
     struct slow_links *self = calloc(1, sizeof *self);
-    CHECK(self != NULL);
+    CHECK(self != nullptr);
     machines_reset_world(world, seed, is_tracing);
     self->world = world;
     random_init(&self->random, seed, 53);

@@ -36,7 +36,7 @@ static const char *const ACTION_NAMES[SITE_ACTIONS] = {
 static const char *text_of(enum start_reason reason)
 {
     static struct error text;
-    (void)start_explain(reason, &(const struct start_word){0}, &text);
+    (void)start_explain(reason, &(const struct start_word){}, &text);
     return text.text;
 }
 
@@ -68,7 +68,7 @@ static void print_count(const char *group, const char *name, uint64_t count)
 void starts_print_counts(void)
 {
     for (size_t i = 0; i < SITE_ACTIONS; i++) {
-        if (ACTION_NAMES[i] != NULL) {
+        if (ACTION_NAMES[i] != nullptr) {
             print_count("action", ACTION_NAMES[i], counts.actions[i]);
         }
     }

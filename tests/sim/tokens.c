@@ -360,7 +360,7 @@ void tokens_deliver(struct world *world, struct node *node, uint64_t client)
     if (op_changes_users(call->operation)) {
         command->op.key = name_of(call->target, name);
     } else if (!op_takes(call->operation, TAKES_KEY)) {
-        command->op.key = view_of(NULL, 0);
+        command->op.key = view_of(nullptr, 0);
     }
     if (call->operation == OP_TOKEN_ADD) {
         struct sim_token *token = &world->tokens.tokens[call->target];
@@ -440,7 +440,7 @@ find_loss(struct world *world, const struct node *node, uint32_t index, uint32_t
     if (!may_lag && is_before(token->removed_at, index)) {
         return "it is served after its revocation was acknowledged";
     }
-    if (user == NULL) {
+    if (user == nullptr) {
         return "it is served from a state that lacks its user";
     }
     if (needs_rights && !may_lag && is_before(token->narrowed_at, index)) {
@@ -450,7 +450,7 @@ find_loss(struct world *world, const struct node *node, uint32_t index, uint32_t
         return "it is served from a state in which it has no rights";
     }
     used_us = minus(used_us, find_slack_us(world, node));
-    return is_past(token->latest_us, used_us) ? "it is served after its expiry" : NULL;
+    return is_past(token->latest_us, used_us) ? "it is served after its expiry" : nullptr;
 }
 
 /* The node has executed the call, or sent an event for it. */
@@ -462,8 +462,8 @@ static void judge_served(struct world *world, const struct node *node, uint32_t 
     }
     const struct sim_token *token = &world->tokens.tokens[call->caller];
     const char *loss = find_loss(world, node, index, call->caller);
-    loss = loss != NULL ? loss : find_loss(world, node, index, head_of(call->caller));
-    if (loss != NULL) {
+    loss = loss != nullptr ? loss : find_loss(world, node, index, head_of(call->caller));
+    if (loss != nullptr) {
         fail(world, node, "I23", index, loss);
     } else if (token->is_refused) {
         fail(world, node, "I15", index, "it is served, but its token_add was refused");

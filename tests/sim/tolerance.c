@@ -55,7 +55,7 @@ struct tolerance {
 };
 
 #define FAIL(self, rule, ...)                                                            \
-    report_fail((self)->world, rule, NULL, 0, NO_BALLOT, __VA_ARGS__)
+    report_fail((self)->world, rule, nullptr, 0, NO_BALLOT, __VA_ARGS__)
 #define SEE(self, NAME) ((self)->world->stats->tolerance[TOLERANCE_SAW_##NAME]++)
 
 /* ---- requests and time ---- */
@@ -92,7 +92,7 @@ static uint32_t find_running(const struct tolerance *self)
     uint32_t mask = 0;
     for (uint32_t i = 0; i < self->machines.count; i++) {
         const struct machine *machine = &self->machines.at[i];
-        mask |= (uint32_t)(machine->replica != NULL && machine->paused_until_us == 0)
+        mask |= (uint32_t)(machine->replica != nullptr && machine->paused_until_us == 0)
                 << i;
     }
     return mask;
@@ -185,7 +185,7 @@ static void strike_link(struct tolerance *self, enum fault fault, uint32_t node)
                                   .is_of_port = random_permille(&self->random, 500),
                                   .spares_heartbeats = fault == ONLY_HEARTBEATS};
     others |= fault == CUT_LINKS ? (uint32_t)random_draw(&self->random) : 0;
-    TRACE(self->world, NULL, "others=%x ways=%d port=%d", others, (int)ways,
+    TRACE(self->world, nullptr, "others=%x ways=%d port=%d", others, (int)ways,
           outage.is_of_port);
     connections_cut(&self->connections, node, others, ways, &outage);
     note_cuts(self, node, others);
@@ -196,7 +196,7 @@ static void strike(struct tolerance *self)
     enum fault fault = (enum fault)random_below(&self->random, FAULTS);
     uint32_t node = draw_among(self, find_running(self));
     struct machine *machine = &self->machines.at[node];
-    TRACE(self->world, NULL, "fault %d at %s", (int)fault, machine_label(machine));
+    TRACE(self->world, nullptr, "fault %d at %s", (int)fault, machine_label(machine));
     self->kinds |= 1u << fault;
     if (fault <= ONLY_HEARTBEATS) {
         strike_link(self, fault, node);
@@ -219,8 +219,8 @@ static uint32_t read_tolerated(const char *status)
 {
     static const char FIELD[] = "\"failures_tolerated\":";
     const char *field = strstr(status, FIELD);
-    CHECK(field != NULL);
-    return (uint32_t)strtoul(field + strlen(FIELD), NULL, 10);
+    CHECK(field != nullptr);
+    return (uint32_t)strtoul(field + strlen(FIELD), nullptr, 10);
 }
 
 static const char *summary_of(const struct tolerance *self, uint32_t index)
@@ -239,7 +239,7 @@ static void judge_modesty(struct tolerance *self, uint32_t index, uint32_t quoru
     // An even number of voters is a warning.
     bool is_healthy = running_count == self->machines.count && running_count % 2 == 1;
     if (read_tolerated(self->status[index]) != running_count - quorum ||
-        is_healthy != (strstr(self->status[index], "nodes are healthy") != NULL)) {
+        is_healthy != (strstr(self->status[index], "nodes are healthy") != nullptr)) {
         FAIL(self, "H6", "%u nodes are sound, but n%u has %s", running_count, index,
              summary_of(self, index));
     }
@@ -252,7 +252,7 @@ judge_link(struct tolerance *self, uint32_t index, uint32_t one, uint32_t other)
     char text[2 * MEMBER_NAME_BYTES + 64];
     (void)snprintf(text, sizeof text, "the link between %s and %s fails, although",
                    self->machines.at[one].name, self->machines.at[other].name);
-    bool is_named = strstr(self->status[index], text) != NULL;
+    bool is_named = strstr(self->status[index], text) != nullptr;
     bool is_cut = mask_has(self->cuts[one], other);
     uint32_t ends = 1u << one | 1u << other;
     // Beside other faults, a node may not get far enough in its start to send heartbeats.
@@ -278,8 +278,8 @@ read_statuses(struct tolerance *self, uint32_t quorum, bool *out_is_healthy)
             continue;
         }
         ask(self, i, TICKET_STATUS, 0); // the response comes at once
-        TRACE(self->world, NULL, "n%u has %s", i, summary_of(self, i));
-        *out_is_healthy |= strstr(self->status[i], "nodes are healthy") != NULL;
+        TRACE(self->world, nullptr, "n%u has %s", i, summary_of(self, i));
+        *out_is_healthy |= strstr(self->status[i], "nodes are healthy") != nullptr;
         if (read_tolerated(self->status[i]) > read_tolerated(self->status[boldest])) {
             boldest = i;
         }
@@ -305,7 +305,7 @@ static void stop_voter(struct tolerance *self)
     bool is_worst = random_permille(&self->random, 700) && sound != 0;
     struct machine *machine =
         &self->machines.at[draw_among(self, is_worst ? sound : find_running(self))];
-    TRACE(self->world, NULL, "%s stops", machine_label(machine));
+    TRACE(self->world, nullptr, "%s stops", machine_label(machine));
     if (random_permille(&self->random, 500)) {
         machine_kill(machine, NEVER);
     } else {
@@ -365,7 +365,7 @@ bool tolerance_run(struct world *world, uint64_t seed, bool is_tracing)
 {
     static const uint32_t SIZES[] = {3, 3, 4, 5, 5, 5};
     struct tolerance *self = calloc(1, sizeof *self);
-    CHECK(self != NULL);
+    CHECK(self != nullptr);
     machines_reset_world(world, seed, is_tracing);
     self->world = world;
     random_init(&self->random, seed, 71);

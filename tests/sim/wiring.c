@@ -105,7 +105,7 @@ void wiring_list_peer(struct machine *machine, const struct machine *peer, uint3
 void wiring_note_stop(struct machine *machine)
 {
     static struct address_book book; // large
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     if (members_file_read(&machine->files, &bytes)) {
         CHECK(address_book_unpack(view_of_buffer(&bytes), &book));
         address_book_note_stop(&book, replica_settings_of(machine->replica)->core.boot);
@@ -134,8 +134,8 @@ uint32_t wiring_open_book(struct machine *machine,
                           struct address_book *out_book)
 {
     const struct address_book *settings = &machine->settings;
-    struct cs_buffer bytes = {0};
-    machine->home = (struct home){0};
+    struct cs_buffer bytes = {};
+    machine->home = (struct home){};
     if (config->member_count == 0 || !members_file_read(&machine->files, &bytes)) {
         *out_book = *settings;
     } else {
@@ -169,16 +169,16 @@ uint32_t wiring_open_book(struct machine *machine,
 uint32_t wiring_number_of(const char *address)
 {
     const char *host = strchr(address, 'a');
-    return host == NULL ? 0 : (uint32_t)strtoul(host + 1, NULL, 10);
+    return host == nullptr ? 0 : (uint32_t)strtoul(host + 1, nullptr, 10);
 }
 
 void wiring_route(void *context, uint32_t seat, const char *name, const char *address)
 {
     struct machine *machine = context;
-    TRACE(machine->machines->world, NULL, "%s routes seat %u to %s at %s",
-          machine_label(machine), seat, name != NULL ? name : "-",
-          address != NULL ? address : "-");
-    machine->routes[seat] = address == NULL ? 0 : wiring_number_of(address);
+    TRACE(machine->machines->world, nullptr, "%s routes seat %u to %s at %s",
+          machine_label(machine), seat, name != nullptr ? name : "-",
+          address != nullptr ? address : "-");
+    machine->routes[seat] = address == nullptr ? 0 : wiring_number_of(address);
 }
 
 void wiring_close(struct machine *machine)
@@ -194,9 +194,9 @@ trace_frame(const struct machine *from, const struct machine *to, struct cs_view
     if (wire_unpack(bytes, &world->judge.frame) == WIRE_OK &&
         world->judge.frame.kind == WIRE_CORE) {
         bool is_roster = message->type == PAXOS_CONFIG;
-        report_event(world, NULL, "%s sends %s to %s ballot=%s %s%s", machine_label(from),
-                     paxos_message_name(message->type), machine_label(to),
-                     report_ballot(message->ballot),
+        report_event(world, nullptr, "%s sends %s to %s ballot=%s %s%s",
+                     machine_label(from), paxos_message_name(message->type),
+                     machine_label(to), report_ballot(message->ballot),
                      is_roster ? report_config(&message->config_message.config) : "",
                      is_roster && message->config_message.is_settled != 0 ? " settled"
                                                                           : "");
@@ -251,7 +251,7 @@ send(struct machine *from, uint32_t seat, bool is_urgent, struct cs_view frame)
             continue;
         }
         uint64_t left_us = machines->world->now_us;
-        if (hooks->transmit != NULL) {
+        if (hooks->transmit != nullptr) {
             left_us = hooks->transmit(hooks->context, (uint32_t)(from - machines->at), i,
                                       is_urgent, frame.bytes);
         }
@@ -274,7 +274,7 @@ void wiring_send_urgent(void *context, uint32_t seat, struct cs_view frame)
 void wiring_reply(void *context, struct cs_view frame)
 {
     struct machine *from = context;
-    CHECK(from->frame != NULL);
+    CHECK(from->frame != nullptr);
     carry(from, &from->machines->at[from->frame->from], from->frame->from_life,
           from->machines->world->now_us, frame);
 }
@@ -302,12 +302,13 @@ void wiring_deliver(struct machine *machine)
         if (frame.at_us > now_us) {
             machine->frames[i] = machine->frames[kept];
             machine->frames[kept++] = frame;
-        } else if (machine->replica != NULL && !is_cut && !is_closed(machine, &frame) &&
+        } else if (machine->replica != nullptr && !is_cut &&
+                   !is_closed(machine, &frame) &&
                    (frame.to_life == 0 || frame.to_life == machine->life)) {
             machine->frame = &frame;
-            replica_on_frame(machine->replica, view_of_buffer(&frame.bytes), NULL,
+            replica_on_frame(machine->replica, view_of_buffer(&frame.bytes), nullptr,
                              now_us / MS);
-            machine->frame = NULL;
+            machine->frame = nullptr;
         }
     }
     machine->frame_count = kept;

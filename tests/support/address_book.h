@@ -17,7 +17,7 @@ static inline void address_book_list(struct address_book *book,
                                      const char *peer)
 {
     CHECK(seat < PAXOS_MEMBERS_MAX);
-    struct member_info card = {0};
+    struct member_info card = {};
     (void)snprintf(card.name, sizeof card.name, "%s", name);
     (void)snprintf(card.peer, sizeof card.peer, "%s", peer);
     book->infos[seat] = card;

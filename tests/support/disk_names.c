@@ -21,11 +21,11 @@ static struct entry look_up(const struct disk_view *view, const char *text)
     struct entry entry = {.path.directory = view->directory, .inode = NONE};
     entry.has_parent =
         (view->directory == 0 ||
-         disk_store_find_directory(store, &store->cache, view->directory) != NULL) &&
+         disk_store_find_directory(store, &store->cache, view->directory) != nullptr) &&
         disk_store_resolve(store, &store->cache, text, &entry.path);
     const struct name *name =
-        entry.has_parent ? disk_store_find_path(&store->cache, &entry.path) : NULL;
-    if (name != NULL) {
+        entry.has_parent ? disk_store_find_path(&store->cache, &entry.path) : nullptr;
+    if (name != nullptr) {
         entry.inode = name->inode;
         entry.directory = store->inodes[name->inode]->directory;
     }
@@ -175,7 +175,7 @@ static int sync_directory(void *context)
 void disk_list(const struct disk_view *view, const struct files_listing *listing)
 {
     const struct directory *cache = &view->disk->store.cache;
-    struct path *paths = disk_store_grow(NULL, cache->count + 1, sizeof *paths);
+    struct path *paths = disk_store_grow(nullptr, cache->count + 1, sizeof *paths);
     size_t count = 0;
     for (size_t i = 0; i < cache->count; i++) {
         if (cache->names[i].path.directory == view->directory) {
@@ -205,7 +205,7 @@ static int open_inside(void *context, const char *name, struct files *out_files)
     int result =
         call(view->disk, SIM_DISK_OPEN, is_same ? 0 : check_present(&entry, true));
     if (result == 0) {
-        struct disk_view *inside = disk_store_grow(NULL, 1, sizeof *inside);
+        struct disk_view *inside = disk_store_grow(nullptr, 1, sizeof *inside);
         *inside =
             (struct disk_view){view->disk, is_same ? view->directory : entry.directory};
         *out_files = sim_disk_files(view->disk);

@@ -36,7 +36,7 @@ static inline const char *paxos_message_name(uint32_t type)
         [PAXOS_CHANGE] = "CHANGE",
         [PAXOS_CHANGE_REPLY] = "CHANGE_REPLY",
     };
-    return type < PAXOS_MESSAGE_TYPES && NAMES[type] != NULL ? NAMES[type] : "unknown";
+    return type < PAXOS_MESSAGE_TYPES && NAMES[type] != nullptr ? NAMES[type] : "unknown";
 }
 
 #endif

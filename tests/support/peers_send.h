@@ -8,7 +8,7 @@
 
 static inline void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame)
 {
-    struct cs_buffer copy = {0};
+    struct cs_buffer copy = {};
     buffer_append(&copy, frame.data, frame.bytes);
     peers_send_buffer(peers, seat, &copy);
     buffer_fini(&copy);

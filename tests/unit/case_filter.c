@@ -10,7 +10,7 @@
 __attribute__((constructor)) static void choose_cases(void)
 {
     const char *glob = getenv("TEST_CASE"); // NOLINT(concurrency-mt-unsafe): before main
-    if (glob != NULL && glob[0] != '\0') {
+    if (glob != nullptr && glob[0] != '\0') {
         cmocka_set_test_filter(glob);
     }
 }

@@ -131,7 +131,7 @@ static void a_node_without_a_quorum_ends_its_watches_and_takes_none(void **state
     assert_ends(new, CS_NO_QUORUM, 1);
     assert_int_equal(new->first, WATCH_EVENT_NONE);
     assert_null(nodes_answer_to(nodes, other->ticket));
-    nodes->filter = NULL;
+    nodes->filter = nullptr;
     nodes_run(nodes, 1000);
     assert_int_equal(watch(follower, "", since(1))->first, WATCH_EVENT_SYNC);
 }
@@ -143,7 +143,7 @@ static void a_watch_outlasts_short_breaks_and_a_change_of_leader(void **state)
     for (int i = 0; i < 2; i++) {
         nodes->filter = cut_off_follower;
         nodes_run(nodes, ADMISSION_GRACE_MS - 500);
-        nodes->filter = NULL;
+        nodes->filter = nullptr;
         nodes_run(nodes, 1000);
     }
     nodes_kill(nodes, leader);
@@ -183,7 +183,7 @@ static const struct heard *watch_slow_deletion(uint64_t step_ms)
             cases_rig_fill(nodes->node[seat].replica->kv, OPERATION(PUT, "k"), KEYS),
             CS_OK);
     }
-    const struct heard *heard = watch(follower, "k", (struct watching){0});
+    const struct heard *heard = watch(follower, "k", (struct watching){});
     struct replica *replica = nodes->node[follower].replica;
     const struct request clear = {.ticket = ++nodes->last_ticket,
                                   .command.op = OPERATION(CLEAR, "k"),
@@ -251,7 +251,7 @@ static void a_revision_that_only_this_node_lacks_is_waited_for(void **state)
     assert_int_equal(early->first, WATCH_EVENT_NONE);
     const struct heard *heard = watch(follower, "", every_since(revision));
     (void)put("c");
-    nodes->filter = NULL;
+    nodes->filter = nullptr;
     nodes_run(nodes, TIMEOUT_MS);
     assert_int_equal(heard->events[WATCH_EVENT_RESET], 0);
     assert_int_equal(heard->items, 1); // nothing twice
@@ -291,8 +291,8 @@ static void the_promised_bytes_are_kept_however_many_watch_them(void **state)
     }
     struct heard *slow = watch(leader, "b/", every_since(2));
     assert_has_all(slow, COUNT);
-    (void)watch(leader, "", (struct watching){0});
-    (void)watch(leader, "b", (struct watching){0});
+    (void)watch(leader, "", (struct watching){});
+    (void)watch(leader, "b", (struct watching){});
     slow->is_slow = true;
     for (int i = 0; i < COUNT; i++) {
         store("b/1", VALUE_BYTES);
@@ -378,5 +378,5 @@ int main(void)
         ON_NODES(changes_whose_links_are_overwritten_still_come),
         ON_NODES(a_revision_is_split_only_if_no_message_can_hold_it),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -11,7 +11,7 @@ static struct option_value valid_value_of(enum option_id id)
     const char *text = id == OPTION_CONSISTENCY ? "local" : "/";
     enum option_form form = option_row_of(id)->form;
     return (struct option_value){
-        .text = view_of_text(form == FORM_TEXT || form == FORM_FENCE ? text : NULL),
+        .text = view_of_text(form == FORM_TEXT || form == FORM_FENCE ? text : nullptr),
         .number = form == FORM_TEXT || form == FORM_FLAG ? 0 : CLIENT_PART_ALIGN_BYTES,
         .sequence = form == FORM_SESSION ? 2 : 0,
     };
@@ -21,7 +21,7 @@ static void each_option_has_its_own_place_in_the_request(void **state)
 {
     (void)state;
     for (enum option_id id = 0; id < OPTION_COUNT; id++) {
-        struct request request = {0};
+        struct request request = {};
         struct option_value given = valid_value_of(id);
         struct option_value found;
         assert_int_equal(option_find(view_of_text(option_row_of(id)->word)), id);
@@ -41,8 +41,8 @@ static void each_option_has_its_own_place_in_the_request(void **state)
 static void a_request_has_at_most_one_condition(void **state)
 {
     (void)state;
-    struct request request = {0};
-    const struct option_value none = {0};
+    struct request request = {};
+    const struct option_value none = {};
     assert_true(option_set(OPTION_IF_EXISTS, none, &request));
     assert_false(option_set(OPTION_IF_EXISTS, none, &request));
     assert_false(option_set(OPTION_IF_REVISION, none, &request));
@@ -85,5 +85,5 @@ int main(void)
         cmocka_unit_test(a_step_takes_only_the_options_of_its_operation),
         cmocka_unit_test(hints_state_the_range_in_the_syntax_of_the_front),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -33,7 +33,8 @@ static void each_loose_prefix_needs_its_own_option(void **state)
                                                       : options.is_partial)) {
                 assert_null(refusal);
             } else {
-                assert_true(refusal != NULL && strstr(refusal, rows[i].needed) != NULL);
+                assert_true(refusal != nullptr &&
+                            strstr(refusal, rows[i].needed) != nullptr);
             }
         }
     }
@@ -46,14 +47,14 @@ static void a_pattern_is_refused_with_the_right_spelling(void **state)
     static const char *const patterns[] = {"web/*", "*", "web/**", "a/*/b/", "user:*"};
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
         const char *refusal = prefix_find_grant_refusal(view_of_text(patterns[i]), both);
-        assert_true(refusal != NULL && strstr(refusal, "web/ instead of") != NULL);
+        assert_true(refusal != nullptr && strstr(refusal, "web/ instead of") != nullptr);
     }
     assert_null(prefix_find_grant_refusal(view_of_text("tls/*.example.org/"), both));
     assert_null(prefix_find_grant_refusal(view_of_text(""), both));
 
     const struct key_range deleted = {.key = view_of_text("web/*")};
-    const char *refusal = prefix_find_refusal(deleted, (struct prefix_options){0});
-    assert_true(refusal != NULL && strstr(refusal, "no wildcard") != NULL);
+    const char *refusal = prefix_find_refusal(deleted, (struct prefix_options){});
+    assert_true(refusal != nullptr && strstr(refusal, "no wildcard") != nullptr);
     assert_null(prefix_find_refusal(deleted, both));
 }
 
@@ -63,5 +64,5 @@ int main(void)
         cmocka_unit_test(each_loose_prefix_needs_its_own_option),
         cmocka_unit_test(a_pattern_is_refused_with_the_right_spelling),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

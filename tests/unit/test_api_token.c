@@ -69,5 +69,5 @@ int main(void)
         cmocka_unit_test(a_malformed_token_is_described_but_not_quoted),
         cmocka_unit_test(server_keys_are_found_between_certificates),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

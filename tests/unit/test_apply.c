@@ -87,7 +87,7 @@ static void a_slot_pauses_between_commands(void **state)
     run_into_a_slot();
     cs_slot length = replica->view.length;
     uint64_t later = nodes_put(nodes, 0, "later", "");
-    while (nodes_answer_to(nodes, last) == NULL) {
+    while (nodes_answer_to(nodes, last) == nullptr) {
         uint64_t revision = kv_revision(replica->kv);
         assert_int_equal(service_next_tick_ms(service), nodes->now_ms);
         assert_int_equal(replica_digest(replica).low, before.low);
@@ -216,10 +216,10 @@ static void reads_and_watchers_wait_while_a_txn_has_paused(void **state)
     (void)state;
     uint32_t most = 0;
     const struct operation clear = {.number = OP_CLEAR, .key = view_of_text("k/")};
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     branches_pack(&packed, &(struct branches){.count = 1,
                                               .sizes = &(struct branch_size){0, 1},
-                                              .guards = &(struct guard){0},
+                                              .guards = &(struct guard){},
                                               .operations = &clear});
     (void)nodes_await(nodes, put_keys(), 1000);
     nodes->tell = note_line;
@@ -302,5 +302,5 @@ int main(void)
         TEST(lists_of_one_client_do_not_hold_up_another),
         TEST(a_read_whose_turn_does_not_come_is_told_why),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -33,16 +33,17 @@ static const struct as_etcd *const etcd = &settings.as_etcd;
 static int load_words(int argc, char **argv)
 {
     (void)argc;
-    char *lists[2][WORDS_MAX] = {0};
-    size_t counts[2] = {0};
-    char *rest = NULL;
+    char *lists[2][WORDS_MAX] = {};
+    size_t counts[2] = {};
+    char *rest = nullptr;
     static char line[4096];
     (void)snprintf(line, sizeof line, "%s", argv[0]);
-    for (char *word = strtok_r(line, " ", &rest); word != NULL;
-         word = strtok_r(NULL, " ", &rest)) {
-        bool is_variable = word[0] >= 'A' && word[0] <= 'Z' && strchr(word, '=') != NULL;
+    for (char *word = strtok_r(line, " ", &rest); word != nullptr;
+         word = strtok_r(nullptr, " ", &rest)) {
+        bool is_variable =
+            word[0] >= 'A' && word[0] <= 'Z' && strchr(word, '=') != nullptr;
         lists[is_variable][counts[is_variable]++] = word;
-        for (char *at = word; (at = strchr(at, '~')) != NULL;) {
+        for (char *at = word; (at = strchr(at, '~')) != nullptr;) {
             *at = ' ';
         }
     }
@@ -65,20 +66,20 @@ static int load_words(int argc, char **argv)
 
 static void assert_has(const char *text, const char *part)
 {
-    if (strstr(text, part) == NULL) {
+    if (strstr(text, part) == nullptr) {
         fail_msg("\"%s\" is not in \"%s\"", part, text);
     }
 }
 
 static void load(const char *line)
 {
-    scratch_run(load_words, (const char *const[]){line, NULL}, &run);
+    scratch_run(load_words, (const char *const[]){line, nullptr}, &run);
     assert_string_equal(error.text, "");
 }
 
 static void assert_refused(const char *line, const char *part)
 {
-    scratch_run(load_words, (const char *const[]){line, NULL}, &run);
+    scratch_run(load_words, (const char *const[]){line, nullptr}, &run);
     assert_has(error.text, part);
     assert_int_equal(run.code, 2);
 }
@@ -113,17 +114,17 @@ static void the_manual_lists_each_setting_under_its_treatment(void **state)
         [AS_ETCD_PEER_TLS] = "### Replaced by the secret\n",
         [AS_ETCD_WARNED] = "### Ignored with a warning\n",
         [AS_ETCD_REFUSED] = "### Refused\n"};
-    bool is_listed[AS_ETCD_ROWS_MAX] = {0};
-    const char *title = NULL;
+    bool is_listed[AS_ETCD_ROWS_MAX] = {};
+    const char *title = nullptr;
     const char *end = strstr(manual, "\n## Metrics");
-    for (const char *line = strstr(manual, "\n## Flags\n"); line != NULL && line != end;
-         line = strchr(line, '\n')) {
+    for (const char *line = strstr(manual, "\n## Flags\n");
+         line != nullptr && line != end; line = strchr(line, '\n')) {
         line += line[0] == '\n' ? 1 : 0;
-        title = line[0] != '#' ? title : strncmp(line, "### ", 4) == 0 ? line : NULL;
+        title = line[0] != '#' ? title : strncmp(line, "### ", 4) == 0 ? line : nullptr;
         const char *at = line + (line[0] == '|' ? 2 : 0);
         char name[NAMES_BYTES_MAX];
         int bytes = 0;
-        for (; title != NULL && line[0] != '\0' &&
+        for (; title != nullptr && line[0] != '\0' &&
                sscanf(at, "`%63[a-z0-9.-]`%n", name, &bytes) == 1;
              at += bytes + 2) {
             const struct as_etcd_row *row = as_etcd_find_row(name);
@@ -148,7 +149,8 @@ static void no_setting_without_effect_passes_in_silence(void **state)
     (void)state;
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
         const struct as_etcd_row *row = as_etcd_row(i);
-        bool is_on_harmless = row->harmless != NULL && strcmp(row->harmless, "true") == 0;
+        bool is_on_harmless =
+            row->harmless != nullptr && strcmp(row->harmless, "true") == 0;
         char line[2 * NAMES_BYTES_MAX];
         (void)snprintf(line, sizeof line, "--%s=%s", row->name,
                        row->type == AS_ETCD_DURATION ? "1s"
@@ -496,7 +498,7 @@ static void the_flags_of_compaction_only_raise_the_retention(void **state)
         load(CASES[i].line);
         assert_int_equal(settings.history_retention_ms, CASES[i].minutes * 60000);
         assert_int_equal(settings.retention_revisions, CASES[i].revisions);
-        assert_int_equal(strstr(run.err, "auto-compaction") != NULL, CASES[i].warns);
+        assert_int_equal(strstr(run.err, "auto-compaction") != nullptr, CASES[i].warns);
     }
 }
 
@@ -601,7 +603,7 @@ static int log_with_glossary(int argc, char **argv)
     (void)argc;
     log_set_glossary("as_etcd", AS_ETCD_GLOSSARY);
     log_line(LOG_LEVEL_WARN, "%s", argv[0]);
-    log_set_glossary(NULL, NULL);
+    log_set_glossary(nullptr, nullptr);
     return 0;
 }
 
@@ -609,7 +611,7 @@ static void a_message_with_our_flags_says_what_to_use(void **state)
 {
     (void)state;
     scratch_run(log_with_glossary,
-                (const char *const[]){"--data-dir, --adopt or --node.", NULL}, &run);
+                (const char *const[]){"--data-dir, --adopt or --node.", nullptr}, &run);
     assert_has(
         run.err,
         "--node. as_etcd=\"for --adopt, use CONSENS_ADOPT=1; for --node, use --name\"\n");
@@ -618,7 +620,7 @@ static void a_message_with_our_flags_says_what_to_use(void **state)
 int main(void)
 {
     FILE *file = fopen("config/docs/as-etcd.md", "r");
-    CHECK(file != NULL);
+    CHECK(file != nullptr);
     CHECK(fread(manual, 1, sizeof manual - 1, file) > 0);
     CHECK(fclose(file) == 0);
     const struct CMUnitTest tests[] = {

@@ -23,7 +23,7 @@ static int tear_down(void **state)
 {
     (void)state;
     block_cache_empty(&cache);
-    block_cache_use(NULL);
+    block_cache_use(nullptr);
     return cache.bytes != 0;
 }
 
@@ -36,7 +36,7 @@ static void a_reused_block_is_never_too_small(void **state)
         assert_in_range(malloc_usable_size(block), bytes + 1, SIZE_MAX);
         block_cache_free(memset(block, 0xff, bytes + 1));
     }
-    block_cache_free(NULL);
+    block_cache_free(nullptr);
 }
 
 static void it_keeps_no_more_than_its_limit(void **state)
@@ -66,5 +66,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(it_keeps_no_more_than_its_limit, set_up,
                                         tear_down),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

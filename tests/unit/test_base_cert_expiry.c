@@ -25,7 +25,7 @@ static void the_notice_is_a_fifth_of_the_validity_and_at_most_30_days(void **sta
                      CERT_EXPIRY_GOOD);
     assert_int_equal(cert_expiry_find_state(year, START_S + 335 * DAY_S),
                      CERT_EXPIRY_ENDS_SOON);
-    assert_int_equal(cert_expiry_find_state((struct cert_expiry){0}, START_S),
+    assert_int_equal(cert_expiry_find_state((struct cert_expiry){}, START_S),
                      CERT_EXPIRY_GOOD);
 }
 
@@ -33,7 +33,7 @@ static void a_warning_names_the_setting_and_the_date(void **state)
 {
     (void)state;
     struct cert_expiry_report expiry = {.until_s = START_S};
-    struct error warning = {0};
+    struct error warning = {};
     cert_expiry_add_warnings(&expiry, CERT_EXPIRY_CLIENT_CA, &warning);
     assert_string_equal(warning.text, "");
     expiry.state = CERT_EXPIRY_ENDS_SOON;
@@ -53,5 +53,5 @@ int main(void)
         cmocka_unit_test(the_notice_is_a_fifth_of_the_validity_and_at_most_30_days),
         cmocka_unit_test(a_warning_names_the_setting_and_the_date),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -266,5 +266,5 @@ int main(void)
         cmocka_unit_test(on_a_volume_that_others_fill_the_state_can_grow_by_a_quarter),
         cmocka_unit_test(a_volume_that_the_node_has_filled_itself_does_not_confine_it),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -42,7 +42,7 @@ static int enter(void **state)
 {
     (void)state;
     (void)snprintf(directory, sizeof directory, "/tmp/consens-deliver.XXXXXX");
-    bool is_ready = setenv("LC_ALL", "C", 1) == 0 && mkdtemp(directory) != NULL &&
+    bool is_ready = setenv("LC_ALL", "C", 1) == 0 && mkdtemp(directory) != nullptr &&
                     chdir(directory) == 0 && target_dir_init(&dir, "up/d/", &error);
     dir.file_mode = 0600;
     dir.has_reload = true;
@@ -378,7 +378,7 @@ static void single_runs_keep_few_versions_of_a_large_tree(void **state)
 {
     (void)state;
     for (int round = 0; round < TARGET_DIR_OLD_MIN + 3; round++) {
-        dir.pace = (struct pace){0};
+        dir.pace = (struct pace){};
         deliver_large_tree(round, VARIABLE_BYTES_MAX);
     }
     run("test ! -e up/d/..v2 && test -e up/d/..v6");
@@ -398,7 +398,7 @@ static void a_few_changes_do_not_wait_but_versions_keep_their_time(void **state)
 static void a_pause_earns_no_more_than_the_credit(void **state)
 {
     (void)state;
-    struct pace pace = {0};
+    struct pace pace = {};
     for (uint64_t now_ms = 1000; now_ms < 100000; now_ms *= 10) {
         assert_true(pace_charge(&pace, now_ms, 100, 200) <= now_ms);
         assert_true(pace_charge(&pace, now_ms, 100, 200) <= now_ms);
@@ -434,11 +434,11 @@ static void a_directory_keeps_the_mode_that_it_was_given(void **state)
 
 static void assert_variables(const struct variable_rules *rules, const char *expected)
 {
-    struct cs_buffer variables = {0};
-    struct error text = {0};
+    struct cs_buffer variables = {};
+    struct error text = {};
     variables_build(&copy, rules, &skipped, &variables);
     const char **list = variables_list(&variables);
-    for (size_t i = 0; list[i] != NULL; i++) {
+    for (size_t i = 0; list[i] != nullptr; i++) {
         error_add(&text, "%.12s;", list[i]);
     }
     assert_string_equal(text.text, expected);
@@ -496,5 +496,5 @@ int main(void)
         TEST(a_directory_keeps_the_mode_that_it_was_given),
         TEST(keys_that_cannot_be_variables_are_skipped),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

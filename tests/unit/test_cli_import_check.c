@@ -20,7 +20,7 @@
 static struct error check_text(const char *text, const struct remote *remote)
 {
     char copy[4096];
-    struct error error = {0};
+    struct error error = {};
     (void)snprintf(copy, sizeof copy, "%s", text);
     struct input input = {.name = "f", .file = fmemopen(copy, strlen(text), "r")};
     struct import_check check;
@@ -43,32 +43,32 @@ static void an_incomplete_file_is_refused_unless_an_option_accepts_it(void **sta
         .allows_empty = true,
         .import = {.allows_partial = true, .has_empty_values = true}};
     static const char *const rows[][2] = {
-        {MIDDLE FIRST MIDDLE LAST(3) MIDDLE LAST(2) FIRST, NULL},
+        {MIDDLE FIRST MIDDLE LAST(3) MIDDLE LAST(2) FIRST, nullptr},
         {MIDDLE LAST(3), "line 2 of f: the export's first line is missing"},
         {FIRST LAST(3), "line 2 of f: the export has 2 keys, but its last line says 3"},
-        {OLD(first) MIDDLE OLD(last), NULL},
+        {OLD(first) MIDDLE OLD(last), nullptr},
         {OLD(first) MIDDLE, "line 2 of f: the export's last line is missing"},
         {MIDDLE OLD(last), "line 2 of f: the export's first line is missing"},
-        {"{\"key\":\"a\",\"value\":\"2 keys\"}", NULL},
-        {KEY ",\"export\":\"first\"}", NULL},
+        {"{\"key\":\"a\",\"value\":\"2 keys\"}", nullptr},
+        {KEY ",\"export\":\"first\"}", nullptr},
         {FIRST MIDDLE, "line 2 of f: the export's last line is missing"},
         {FIRST FIRST LAST(2), "line 3 of f: the export's last line is missing"},
         {"\n", "line 1 of f: the input is empty"},
-        {"[]", NULL},
-        {"{\"header\":{},\"count\":0}", NULL},
+        {"[]", nullptr},
+        {"{\"header\":{},\"count\":0}", nullptr},
         {"{\"header\":{},\"count\":3}", "line 1 of f: etcd's export lacks keys"},
         {"{\"more\":true,\"kvs\":[" FULL "]}", "line 1 of f: etcd's export lacks keys"},
-        {"{\"kvs\":[" BARE "," FULL "]}", NULL},
+        {"{\"kvs\":[" BARE "," FULL "]}", nullptr},
         {BARE "\n" BARE, "line 1 of f: no key of this export has a value"},
         {"[" BARE "]\n[" FULL "]", "line 1 of f: no key of this export has a value"},
         {MIDDLE BARE, "line 2 of f: no key of this export has a value"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct error error = check_text(rows[i][0], &plain);
-        if (rows[i][1] != NULL) {
+        if (rows[i][1] != nullptr) {
             error.text[strlen(rows[i][1])] = 0;
         }
-        assert_string_equal(error.text, rows[i][1] != NULL ? rows[i][1] : "");
+        assert_string_equal(error.text, rows[i][1] != nullptr ? rows[i][1] : "");
         error = check_text(rows[i][0], &lenient);
         assert_string_equal(error.text, "");
     }
@@ -121,5 +121,5 @@ int main(void)
         cmocka_unit_test(an_incomplete_file_is_refused_unless_an_option_accepts_it),
         cmocka_unit_test(an_export_that_has_lost_any_lines_is_refused_among_others),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

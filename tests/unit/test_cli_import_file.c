@@ -23,14 +23,14 @@ struct result {
 static struct result read_all(const char *text)
 {
     static char name[] = "keys";
-    static char *words[] = {name, NULL};
+    static char *words[] = {name, nullptr};
     const struct remote remote = {.command = "import", .arguments = {1, words}};
     struct input input;
     struct import_file file = {.input = &input};
-    struct import_fields fields = {0};
+    struct import_fields fields = {};
     struct import_key key;
-    struct error error = {0};
-    struct result result = {0};
+    struct error error = {};
+    struct result result = {};
     scratch_write(name, text);
     assert_true(input_open(&input, &remote));
     while (import_file_take(&file, &error) == IMPORT_OBJECT &&
@@ -40,7 +40,7 @@ static struct result read_all(const char *text)
         buffer_append(&result.text, key.value.data, key.value.bytes);
         buffer_append(&result.text, ";", 1);
     }
-    struct error end = {0};
+    struct error end = {};
     if (error.text[0] != '\0') {
         (void)error_set(&end, "%u: %s", (unsigned)file.line, error.text);
     }
@@ -73,14 +73,14 @@ static void a_lease_survives_rounding_and_quotes(void **state)
         {"\"lease\":7,\"lease_id\":\"7f\"", -1},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        struct error text = {0};
+        struct error text = {};
         (void)error_set(&text, "{\"key\":\"a\",\"value\":\"\",%s}", rows[i].fields);
         struct input input = {.name = "keys",
                               .file = fmemopen(text.text, strlen(text.text), "r")};
         struct import_file file = {.input = &input};
         struct import_fields fields = {.keeps_leases = true};
-        struct import_key key = {0};
-        struct error error = {0};
+        struct import_key key = {};
+        struct error error = {};
         assert_int_equal(import_file_take(&file, &error), IMPORT_OBJECT);
         const bool is_read = import_fields_read(&fields, &file, &key, &error);
         assert_int_equal(is_read ? (int64_t)key.lease : -1, rows[i].lease);
@@ -169,7 +169,7 @@ static void a_large_export_on_one_line_is_not_held_in_memory(void **state)
     static const char head[] = ETCD ",\"kvs\":[";
     static const char item[] = "{\"key\":\"YQ==\",\"value\":\"MQ==\"},";
     static const char tail[] = "],\"more\":true}";
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     buffer_append(&text, head, sizeof head - 1);
     for (int i = 0; i < KEYS; i++) {
         buffer_append(&text, item, sizeof item - 1);

@@ -22,8 +22,8 @@ static const char *const USUAL[] = {
 /* Returns the length of the object that the shortcut has accepted, or 0. */
 static size_t compare(struct cs_view text)
 {
-    struct cs_buffer flat = {0};
-    struct cs_buffer parsed = {0};
+    struct cs_buffer flat = {};
+    struct cs_buffer parsed = {};
     char reason[IN_JSON_REASON_BYTES];
     uint32_t line_index = 0;
     const size_t bytes = import_flat_read(text, &flat);
@@ -70,7 +70,7 @@ static void no_changed_byte_makes_the_two_disagree(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof USUAL / sizeof *USUAL; i++) {
-        struct cs_buffer text = {0};
+        struct cs_buffer text = {};
         buffer_append(&text, USUAL[i], strlen(USUAL[i]));
         for (size_t at = 0; at < text.bytes; at++) {
             for (unsigned round = 0; round <= UINT8_MAX; round++) {
@@ -89,5 +89,5 @@ int main(void)
         cmocka_unit_test(other_objects_are_left_to_the_parser),
         cmocka_unit_test(no_changed_byte_makes_the_two_disagree),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -39,7 +39,7 @@ static void assert_end(struct import_spool *keys)
 static void owned_keys_come_last_and_only_their_latest_lines(void **state)
 {
     (void)state;
-    struct import_spool keys = {0};
+    struct import_spool keys = {};
     struct import_key key;
     assert_end(&keys);
     for (uint32_t i = 0; i < KEYS; i++) {
@@ -89,5 +89,5 @@ int main(void)
         cmocka_unit_test(owned_keys_come_last_and_only_their_latest_lines),
         cmocka_unit_test(without_a_file_the_memory_holds_keys_up_to_a_limit),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -21,7 +21,7 @@ static struct scratch_run run;
 static struct settings settings;
 
 #define CONSENS(...)                                                                     \
-    scratch_run(cli_main, (const char *const[]){"consens", __VA_ARGS__, NULL}, &run)
+    scratch_run(cli_main, (const char *const[]){"consens", __VA_ARGS__, nullptr}, &run)
 
 static void remove_files(void)
 {

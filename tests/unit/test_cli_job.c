@@ -43,7 +43,7 @@ static bool start(const char *script)
     static char option[] = "-c";
     char text[256];
     (void)snprintf(text, sizeof text, "%s", script);
-    char *const words[] = {shell, option, text, NULL};
+    char *const words[] = {shell, option, text, nullptr};
     struct child child = {.command = "lock", .argv = words, .input = -1};
     return job_start(&job, &child);
 }
@@ -52,14 +52,14 @@ static pid_t await_worker(void)
 {
     char text[32] = "";
     uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
-    FILE *file = NULL;
-    while ((file = fopen("worker", "r")) == NULL) {
+    FILE *file = nullptr;
+    while ((file = fopen("worker", "r")) == nullptr) {
         assert_true(clock_now_ms() < deadline_ms);
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     assert_non_null(fgets(text, sizeof text, file));
     (void)fclose(file);
-    long pid = strtol(text, NULL, 10);
+    long pid = strtol(text, nullptr, 10);
     assert_true(pid > 1);
     return (pid_t)pid;
 }
@@ -69,7 +69,7 @@ static void await_gone(pid_t pid)
     uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
     while (kill(pid, 0) == 0) {
         assert_true(clock_now_ms() < deadline_ms);
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
 }
 
@@ -95,7 +95,7 @@ static void credentials_can_be_hidden_from_the_command(void **state)
 {
     (void)state;
     char *const words[] = {(char[]){"sh"}, (char[]){"-c"},
-                           (char[]){"exit ${CONSENS_PASSWORD-0}"}, NULL};
+                           (char[]){"exit ${CONSENS_PASSWORD-0}"}, nullptr};
     // NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread
     assert_int_equal(setenv("CONSENS_PASSWORD", "7", 1), 0);
     for (int hides = 0; hides <= 1; hides++) {
@@ -176,7 +176,7 @@ static void nothing_stays_when_the_owner_is_killed_with_its_group(void **state)
     assert_true(owner >= 0);
     if (owner == 0) {
         (void)setpgid(0, 0);
-        (void)poll(NULL, 0, start(STUBBORN "wait") ? PATIENCE_MS : 0);
+        (void)poll(nullptr, 0, start(STUBBORN "wait") ? PATIENCE_MS : 0);
         _exit(1);
     }
     pid_t worker = await_worker();

@@ -14,11 +14,11 @@ enum { NOW_S = 1767655800 };        // 2026-01-05T23:30:00Z, which is January 6 
 static void expect(const char *zone, const char *text, const char *expected)
 {
     uint64_t time_s = 0;
-    struct error error = {0};
+    struct error error = {};
     assert_int_equal(setenv("TZ", zone, 1), 0); // NOLINT(concurrency-mt-unsafe)
     if (local_time_parse(text, NOW_S, &time_s, &error)) {
         assert_string_equal(local_time_format(time_s).text, expected);
-    } else if (strstr(error.text, expected) == NULL) {
+    } else if (strstr(error.text, expected) == nullptr) {
         fail_msg("%s %s", text, error.text);
     }
 }
@@ -152,5 +152,5 @@ int main(void)
         cmocka_unit_test(an_unknown_zone_refuses_only_local_times),
         cmocka_unit_test(anything_else_is_invalid),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -48,7 +48,7 @@ static void end(struct world *world)
 static void pack_for_log(const consens_request_t *txn, struct cs_buffer *out)
 {
     static struct branches_storage storage;
-    struct cs_buffer sent = {0};
+    struct cs_buffer sent = {};
     struct branches branches;
     char reason[TXN_REASON_BYTES];
     request_pack_txn(txn, &sent);
@@ -62,7 +62,7 @@ static void pack_for_log(const consens_request_t *txn, struct cs_buffer *out)
 /* Destroys the request. False: a condition has failed. */
 static bool apply(struct world *world, consens_request_t *request)
 {
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     struct response response;
     struct command command = request->base.command;
     if (command.op.number == OP_TXN) {
@@ -131,7 +131,7 @@ static void a_withdrawal_spares_a_leader_with_the_same_value(void **state)
 static void a_withdrawal_frees_only_its_own_seat(void **state)
 {
     (void)state;
-    struct world world = begin(2, NULL);
+    struct world world = begin(2, nullptr);
     assert_true(join(&world, 0));
     assert_true(join(&world, 1));
     assert_false(join(&world, 2));
@@ -145,7 +145,7 @@ static void a_withdrawal_frees_only_its_own_seat(void **state)
 static void the_name_is_held_as_long_as_any_seat(void **state)
 {
     (void)state;
-    struct world world = begin(2, NULL);
+    struct world world = begin(2, nullptr);
     assert_true(join(&world, 0));
     pass(&world, TTL_MS - 1);
     assert_true(join(&world, 1));
@@ -163,7 +163,7 @@ static void the_name_is_held_as_long_as_any_seat(void **state)
 static void late_requests_of_a_semaphore_leave_the_next_lock_alone(void **state)
 {
     (void)state;
-    struct world world = begin(2, NULL);
+    struct world world = begin(2, nullptr);
     assert_true(join(&world, 0));
     assert_true(apply_as(&world, 0, lock_keys_request_release));
     assert_true(apply(&world, lock_keys_request_closing(&world.keys[0])));
@@ -177,7 +177,7 @@ static void late_requests_of_a_semaphore_leave_the_next_lock_alone(void **state)
 static void a_seat_makes_a_lock_of_a_name_that_was_a_plain_key(void **state)
 {
     (void)state;
-    struct world world = begin(2, NULL);
+    struct world world = begin(2, nullptr);
     struct kv_item marker;
     assert_true(apply(&world, consens_request_put("l", 1, "up to 2", 7)));
     assert_true(join(&world, 0));
@@ -195,5 +195,5 @@ int main(void)
         cmocka_unit_test(late_requests_of_a_semaphore_leave_the_next_lock_alone),
         cmocka_unit_test(a_seat_makes_a_lock_of_a_name_that_was_a_plain_key),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

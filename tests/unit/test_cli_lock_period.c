@@ -44,5 +44,5 @@ int main(void)
         cmocka_unit_test(a_scheduler_that_is_seconds_off_meets_each_period_once),
         cmocka_unit_test(a_period_begins_early_by_30_s_or_half_its_length),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -41,7 +41,7 @@ expect(const char *path, const char *words, struct log_position *all, size_t cou
     for (size_t i = 0; i < count; i++) {
         struct error why;
         const struct log_position *best = recover_choose(all, count, &why);
-        assert_string_equal(best != NULL ? best->path : "none", path);
+        assert_string_equal(best != nullptr ? best->path : "none", path);
         assert_non_null(strstr(why.text, words));
         struct log_position first = all[0];
         memmove(all, all + 1, (count - 1) * sizeof *all);
@@ -119,5 +119,5 @@ int main(void)
         cmocka_unit_test(a_damaged_log_does_not_win_by_its_ballot_alone),
         cmocka_unit_test(a_label_never_overwrites_the_index),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -26,8 +26,9 @@ static int enter(void **state)
 {
     (void)state;
     (void)snprintf(directory, sizeof directory, "/tmp/consens-output.XXXXXX");
-    return mkdtemp(directory) != NULL && chdir(directory) == 0 ? setenv("TMPDIR", ".", 1)
-                                                               : -1;
+    return mkdtemp(directory) != nullptr && chdir(directory) == 0
+               ? setenv("TMPDIR", ".", 1)
+               : -1;
 }
 
 /* Returns how many names there were. */
@@ -36,7 +37,7 @@ static int empty_directory(void)
     int count = 0;
     DIR *names = opendir(".");
     assert_non_null(names);
-    for (struct dirent *at = readdir(names); at != NULL; at = readdir(names)) {
+    for (struct dirent *at = readdir(names); at != nullptr; at = readdir(names)) {
         bool is_own = strcmp(at->d_name, ".") == 0 || strcmp(at->d_name, "..") == 0;
         count += !is_own && remove(at->d_name) == 0;
     }
@@ -214,5 +215,5 @@ int main(void)
         TEST(an_unusable_name_is_refused_at_once),
         TEST(a_signal_or_a_size_limit_leaves_only_the_older_file),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

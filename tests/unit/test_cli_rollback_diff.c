@@ -57,9 +57,9 @@ static void invisible_differences_are_spelled_out(void **state)
     assert_string_equal(DIFF("a\r\n", "a\n"), "  -1: a\\x0d\n  +1: a\n");
     assert_string_equal(DIFF("a \n", "a\t\n"), "  -1: a\\x20\n  +1: a\\t\n");
     assert_string_equal(DIFF("a", "a\n"), "  -1: a\n  +1: a\n  (adds a final newline)\n");
-    assert_string_equal(DIFF(NULL, "\033[2J\xff\xc2\x9b"),
+    assert_string_equal(DIFF(nullptr, "\033[2J\xff\xc2\x9b"),
                         "  +1: \\x1b[2J\\xff\\xc2\\x9b\n");
-    assert_string_equal(DIFF("a\n\n", NULL), "  -1: a\n  -2: \n");
+    assert_string_equal(DIFF("a\n\n", nullptr), "  -1: a\n  -2: \n");
 }
 
 static void large_values_show_both_sides_and_say_that_more_differs(void **state)
@@ -83,5 +83,5 @@ int main(void)
         cmocka_unit_test(invisible_differences_are_spelled_out),
         cmocka_unit_test(large_values_show_both_sides_and_say_that_more_differs),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -24,7 +24,7 @@ static void assert_rotation(const char *before, const char *after)
     struct series series = {.directory = ".", .keep_count = 1};
     struct error error;
     char directory[] = "/tmp/consens-series.XXXXXX";
-    assert_true(mkdtemp(directory) != NULL && chdir(directory) == 0);
+    assert_true(mkdtemp(directory) != nullptr && chdir(directory) == 0);
     for (unsigned i = 0; before[i] != '\0'; i++) {
         if (before[i] == 'k') {
             backup_file_write(1);
@@ -60,13 +60,13 @@ static const struct paxos_id OURS = {.high = 1, .low = 2};
 static int enter_directory(void **state)
 {
     *state = strdup("/tmp/consens-series.XXXXXX");
-    return mkdtemp(*state) != NULL ? chdir(*state) : -1;
+    return mkdtemp(*state) != nullptr ? chdir(*state) : -1;
 }
 
 static int remove_directory(void **state)
 {
-    glob_t files = {0};
-    (void)glob("*", 0, NULL, &files); // NOLINT(concurrency-mt-unsafe)
+    glob_t files = {};
+    (void)glob("*", 0, nullptr, &files); // NOLINT(concurrency-mt-unsafe)
     for (size_t i = 0; i < files.gl_pathc; i++) {
         (void)unlink(files.gl_pathv[i]);
     }
@@ -170,8 +170,8 @@ static bool exists(int time_s)
 
 static size_t count_files(void)
 {
-    glob_t files = {0};
-    (void)glob("*", 0, NULL, &files); // NOLINT(concurrency-mt-unsafe)
+    glob_t files = {};
+    (void)glob("*", 0, nullptr, &files); // NOLINT(concurrency-mt-unsafe)
     size_t count = files.gl_pathc;
     globfree(&files);
     return count;
@@ -312,7 +312,7 @@ static void only_the_new_backups_cluster_makes_room(void **state)
 {
     (void)state;
     const struct series series = series_at(NOON + 1);
-    const struct paxos_id others[] = {{0}, {OURS.high, 9}, {9, OURS.low}};
+    const struct paxos_id others[] = {{}, {OURS.high, 9}, {9, OURS.low}};
     run_until_noon();
     add_empty(0, OURS);
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
@@ -359,7 +359,7 @@ static int count_failures(size_t room, uint64_t keep)
             continue;
         }
         add_empty(at, OURS);
-        assert_true(series_rotate(&series, OURS, &(struct error){0}));
+        assert_true(series_rotate(&series, OURS, &(struct error){}));
     }
     for (int day = 0; day < 12; day++) {
         assert_int_equal(exists(day * DAY), day >= 11 - (int)keep);
@@ -426,5 +426,5 @@ int main(void)
         IN_DIRECTORY(a_lower_count_needs_room_for_three_more),
         IN_DIRECTORY(short_of_space_the_count_and_the_last_keys_stay),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

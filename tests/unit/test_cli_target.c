@@ -28,7 +28,7 @@ static struct target target;
 static void set_variable(const char *name, const char *value)
 {
     // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
-    assert_int_equal(value != NULL ? setenv(name, value, 1) : unsetenv(name), 0);
+    assert_int_equal(value != nullptr ? setenv(name, value, 1) : unsetenv(name), 0);
 }
 
 static int write_files(void **state)
@@ -37,7 +37,7 @@ static int write_files(void **state)
                                         "CONSENS_ENDPOINTS"};
     (void)state;
     for (size_t i = 0; i < sizeof NAMES / sizeof *NAMES; i++) {
-        set_variable(NAMES[i], NULL);
+        set_variable(NAMES[i], nullptr);
     }
     set_variable("CONSENS_SYSCONFDIR", "."); // not the machine's
     (void)unlink("consens.cfg");
@@ -132,10 +132,10 @@ static void an_empty_variable_does_not_make_a_command_root(void **state)
     assert_int_equal(target_find("test", &options, &target), CLI_DENIED);
     find((struct target_options){.endpoints = "tcp://127.0.0.1:5"});
     assert_int_equal(target.credential.key_count, 0);
-    set_variable("CONSENS_TOKEN", NULL);
+    set_variable("CONSENS_TOKEN", nullptr);
     set_variable("CONSENS_USER", "");
     assert_int_equal(target_find("test", &options, &target), CLI_DENIED);
-    set_variable("CONSENS_USER", NULL);
+    set_variable("CONSENS_USER", nullptr);
 }
 
 static void files_may_have_a_byte_order_mark(void **state)
@@ -182,7 +182,7 @@ static void the_system_file_counts_if_nothing_else_names_the_nodes(void **state)
     assert_int_equal(target.credential.key_count, 0);
     set_variable("CONSENS_NODES", "n1=127.0.0.1:5");
     find((struct target_options){});
-    set_variable("CONSENS_NODES", NULL);
+    set_variable("CONSENS_NODES", nullptr);
     assert_string_equal(target.endpoints.items[0].name, "tcp://127.0.0.1:20005");
     assert_int_equal(target.credential.key_count, 0);
 }
@@ -212,7 +212,7 @@ static void the_system_file_does_not_count_if_another_cluster_may_be_meant(void 
     scratch_write("consens.cfg", "cluster\n" NODES(""));
     set_variable("CONSENS_ENDPOINT", "tcp://127.0.0.1:5");
     assert_int_equal(try_defaults(), CLI_USAGE);
-    set_variable("CONSENS_ENDPOINT", NULL);
+    set_variable("CONSENS_ENDPOINT", nullptr);
     assert_int_equal(mkdir("consens-dev", 0700), 0);
     scratch_write("consens-dev/consens.cfg", "");
     assert_int_equal(try_defaults(), CLI_USAGE);
@@ -274,7 +274,7 @@ static void a_credential_that_cannot_be_used_is_explained(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
         scratch_run(cli_main, ROWS[i].words, &run);
-        if (run.code != ROWS[i].code || strstr(run.err, ROWS[i].message) == NULL) {
+        if (run.code != ROWS[i].code || strstr(run.err, ROWS[i].message) == nullptr) {
             fail_msg("row %zu: exit code %d, %s", i, run.code, run.err);
         }
         assert_null(strstr(run.err, DIGITS("01")));

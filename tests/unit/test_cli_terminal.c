@@ -68,7 +68,7 @@ static void wrapping_splits_no_word_or_command_and_loses_nothing(void **state)
     for (uint64_t round = 0, seed = 1; round < 2000; round++) {
         const size_t columns = 1 + draw(&seed) % 100;
         const char *parts[COUNT];
-        struct cs_buffer text = {0};
+        struct cs_buffer text = {};
         for (size_t i = 0; i < COUNT; i++) {
             parts[i] = PARTS[draw(&seed) % (sizeof PARTS / sizeof *PARTS)];
             text_format(&text, "%s%s", i > 0 ? " " : "", parts[i]);
@@ -100,7 +100,7 @@ static void assert_text(struct cs_buffer *text, const char *expected)
 
 static void assert_page(struct table *table, const char *rows, const char *expected)
 {
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     text_append(&table->rows, rows);
     table_flush(table, &out);
     assert_text(&out, expected);
@@ -147,7 +147,7 @@ static void only_a_marked_column_is_cut(void **state)
 static void members_have_the_words_of_users_with_any_release(void **state)
 {
     (void)state;
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     json_t *members = member_rows_read(view_of_text(
         "{\"members\":["
         "{\"name\":\"a\",\"role\":\"leader\",\"behind\":0,\"url\":\"http://a\","
@@ -201,5 +201,5 @@ int main(void)
         cmocka_unit_test(members_have_the_words_of_users_with_any_release),
         cmocka_unit_test(sizes_and_ages_have_units),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

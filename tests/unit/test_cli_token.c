@@ -24,7 +24,7 @@ static void *run(void *context)
 {
     (void)context;
     scratch_run(cli_main, command.words, &command.run);
-    return NULL;
+    return nullptr;
 }
 
 /* Starts `consens WORDS...` with a token and a CA file whose first server key is outdated. */
@@ -39,20 +39,20 @@ static void start(const char *const *words)
     curve_node_open(&command.node, &secret, &admin);
     size_t count = 0;
     command.words[count++] = "consens";
-    for (; *words != NULL; words++) {
+    for (; *words != nullptr; words++) {
         command.words[count++] = *words;
     }
     command.words[count++] = "--token-file=token";
     command.words[count++] = "--ca=ca.pem";
     command.words[count++] = "--endpoints";
     command.words[count++] = command.node.fake.endpoint;
-    command.words[count] = NULL;
-    assert_int_equal(pthread_create(&command.thread, NULL, run, NULL), 0);
+    command.words[count] = nullptr;
+    assert_int_equal(pthread_create(&command.thread, nullptr, run, nullptr), 0);
 }
 
 static void finish(int code)
 {
-    assert_int_equal(pthread_join(command.thread, NULL), 0);
+    assert_int_equal(pthread_join(command.thread, nullptr), 0);
     curve_node_close(&command.node);
     assert_int_equal(command.run.code, code);
 }
@@ -65,7 +65,7 @@ static void add_prints_the_token_whose_digests_it_sent(void **state)
     struct token token;
     (void)state;
     start((const char *[]){"token", "add", "web", "--read=a/", "--write=b/",
-                           "--read=", "--all", "--monitor", NULL});
+                           "--read=", "--all", "--monitor", nullptr});
     fake_node_open_session(&command.node.fake, 7);
     fake_node_serve(&command.node.fake, CS_UNKNOWN); // it is repeated in its session
     struct fake_call call = fake_node_take(&command.node.fake);
@@ -100,7 +100,7 @@ static void add_prints_no_token_unless_it_succeeded(void **state)
                 {CS_SESSION_STALE, 5, "consens token rm web"}};
     (void)state;
     for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
-        start((const char *[]){"token", "add", "web", NULL});
+        start((const char *[]){"token", "add", "web", nullptr});
         fake_node_open_session(&command.node.fake, 7);
         fake_node_serve(&command.node.fake, ROWS[i].status);
         finish(ROWS[i].code);
@@ -125,23 +125,23 @@ static void users_are_printed_one_per_line(void **state)
 {
     (void)state;
     assert_string_equal(
-        print((const char *[]){"token", "ls", NULL},
+        print((const char *[]){"token", "ls", nullptr},
               "{\"tokens\":[{\"name\":\"web\",\"read\":[\"\",{\"base64\":\"G/8=\"}],"
               "\"write\":[\"w/\"],\"monitor\":true,\"admin\":false,\"later\":[1]},"
               "{\"name\":\"a-name-longer-than-the-column\"}],\"revision\":3}"),
         "web             read \"\", read \"\\x1b\\xff\", write \"w/\", monitor\n"
         "a-name-longer-than-the-column no rights\n");
     assert_string_equal(
-        print((const char *[]){"whoami", NULL}, "{\"name\":\"root\",\"admin\":true}"),
+        print((const char *[]){"whoami", nullptr}, "{\"name\":\"root\",\"admin\":true}"),
         "root            admin\n");
     assert_string_equal(
-        print((const char *[]){"token", "ls", NULL}, "{\"tokens\":[7]}\n"),
+        print((const char *[]){"token", "ls", nullptr}, "{\"tokens\":[7]}\n"),
         "{\"tokens\":[7]}\n");
 }
 
 static void the_largest_list_is_printed_as_lines(void **state)
 {
-    struct cs_buffer json = {0};
+    struct cs_buffer json = {};
     (void)state;
     text_append(&json, "{\"tokens\":[");
     for (int i = 0; i < LIMIT_USERS; i++) {
@@ -150,7 +150,7 @@ static void the_largest_list_is_printed_as_lines(void **state)
     }
     buffer_append(&json, "]}", sizeof "]}");
     const char *lines =
-        print((const char *[]){"token", "ls", NULL}, (const char *)json.data);
+        print((const char *[]){"token", "ls", nullptr}, (const char *)json.data);
     assert_memory_equal(lines, "n               admin\nn ", 24);
     buffer_fini(&json);
 }
@@ -179,7 +179,8 @@ static void wrong_arguments_are_refused_before_anything_is_sent(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
         scratch_run(cli_main, ROWS[i].words, &command.run);
-        if (command.run.code != 2 || strstr(command.run.err, ROWS[i].message) == NULL) {
+        if (command.run.code != 2 ||
+            strstr(command.run.err, ROWS[i].message) == nullptr) {
             fail_msg("row %zu: exit code %d, %s", i, command.run.code, command.run.err);
         }
     }

@@ -15,14 +15,14 @@
 static void urls_mix_with_client_ports(void **state)
 {
     struct endpoints list;
-    struct error error = {0};
+    struct error error = {};
     (void)state;
     assert_true(endpoints_parse_with(
         url_read_endpoint, "HTTP://a:1/,tcp://b:2 https://[::1]:3", &list, &error));
     assert_int_equal(list.count, 3);
     for (uint32_t i = 0; i < list.count; i++) {
         assert_int_equal(list.items[i].address.port, i + 1);
-        assert_int_equal(list.items[i].locate != NULL, i != 1);
+        assert_int_equal(list.items[i].locate != nullptr, i != 1);
         assert_int_equal(url_is_https(&list.items[i]), i == 2);
     }
 }
@@ -31,7 +31,7 @@ static void a_url_without_a_port_has_that_of_its_scheme(void **state)
 {
     static const uint32_t PORTS[] = {443, 80, 443, 1};
     struct endpoints list;
-    struct error error = {0};
+    struct error error = {};
     (void)state;
     assert_true(endpoints_parse_with(
         url_read_endpoint, "https://a,http://10.0.0.1/,HTTPS://[::1],https://[::1]:1",
@@ -58,9 +58,9 @@ static void a_malformed_url_fails_the_whole_list(void **state)
     struct endpoints list;
     (void)state;
     for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
-        struct error error = {0};
+        struct error error = {};
         assert_false(endpoints_parse_with(url_read_endpoint, ROWS[i][0], &list, &error));
-        if (strstr(error.text, ROWS[i][1]) == NULL) {
+        if (strstr(error.text, ROWS[i][1]) == nullptr) {
             fail_msg("%s: %s", ROWS[i][0], error.text);
         }
     }
@@ -70,7 +70,7 @@ static struct host take(const char *reached, const char *response, bool has_cred
 {
     const struct endpoint endpoint = {.has_credential = has_credential};
     struct address address;
-    struct error error = {0};
+    struct error error = {};
     struct host host;
     assert_true(address_read("", reached, &address, &error));
     struct fetch_response parsed = fetch_parse(view_of_text(response));
@@ -120,7 +120,7 @@ static void a_port_is_never_guessed(void **state)
     for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
         const struct host host = take(ROWS[i][0], ROWS[i][1], false);
         assert_false(host.is_down);
-        if (strstr(host.error, ROWS[i][2]) == NULL) {
+        if (strstr(host.error, ROWS[i][2]) == nullptr) {
             fail_msg("row %zu: %s", i, host.error);
         }
     }
@@ -165,5 +165,5 @@ int main(void)
         cmocka_unit_test(a_port_is_never_guessed),
         cmocka_unit_test(an_advertised_port_is_a_candidate_beside_the_listen_port),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

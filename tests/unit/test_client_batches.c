@@ -49,7 +49,7 @@ expect(struct client_hand *hand, uint32_t node, uint32_t operation, uint32_t cou
     const char *reason = "";
     struct request first = client_hand_take(hand, node);
     assert_true(
-        client_message_open(view_of_buffer(&hand->message), NULL, &message, &reason));
+        client_message_open(view_of_buffer(&hand->message), nullptr, &message, &reason));
     assert_int_equal(first.command.op.number, operation);
     assert_int_equal(message.request_count, count);
     assert_int_equal(message.is_batch, count > 1);
@@ -193,7 +193,7 @@ static void open_session(struct client_hand *hand, uint32_t node, uint64_t id)
 static void a_backlog_opens_sessions_up_to_a_limit_and_they_expire_together(void **state)
 {
     struct client_hand *hand = *state;
-    struct request sent = {0};
+    struct request sent = {};
     for (int i = 0; i < CONSENS_IN_FLIGHT_MAX; i++) {
         queue(hand, consens_request_put("k", 1, "v", 1));
     }
@@ -305,5 +305,5 @@ int main(void)
         CLIENT_HAND_TEST(spare_sessions_number_all_calls),
         CLIENT_HAND_TEST(a_client_stops_after_a_session_that_is_not_spare),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -95,7 +95,7 @@ assert_end(consens_future_t *future, enum consens_code code, const char *words)
 {
     assert_true(consens_future_wait(future, FAKE_PATIENCE_MS));
     const struct consens_answer *answer = consens_future_get(future);
-    if (answer->code != code || strstr(answer->detail, words) == NULL) {
+    if (answer->code != code || strstr(answer->detail, words) == nullptr) {
         fail_msg("%s: %s", answer->word, answer->detail);
     }
     assert_int_equal(answer->applied, code == CONSENS_OUTCOME_UNKNOWN
@@ -116,7 +116,7 @@ static void a_token_alone_is_enough(void **state)
 {
     struct world *world = *state;
     struct fake_node *node = add_node(world, 0, OURS, 200);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     assert_served(world, node);
 }
 
@@ -125,7 +125,7 @@ static void an_unknown_token_ends_reads_and_writes_at_once(void **state)
     struct world *world = *state;
     (void)add_node(world, 0, OURS, 400);
     struct fake_node *node = add_node(world, 1, OURS, 400);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     assert_end(send_get(world), CONSENS_UNAUTHORIZED, "unknown, revoked");
     assert_end(send_put(world), CONSENS_UNAUTHORIZED, "unknown, revoked");
     atomic_store(&world->nodes[1].zap_status, 200); // an old refusal ends no new call
@@ -143,9 +143,10 @@ static void a_revoked_watch_ends_although_a_node_is_down(void **state)
     struct world *world = *state;
     struct fake_node *node = add_node(world, 0, OURS, 200);
     (void)add_node(world, 1, OURS, 400);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     consens_request_t *request = consens_request_watch("", 0);
-    consens_future_t *watch = consens_watch(world->client, request, ignore_event, NULL);
+    consens_future_t *watch =
+        consens_watch(world->client, request, ignore_event, nullptr);
     consens_request_destroy(&request);
     assert_int_equal(fake_node_ignore(node).command.op.number, OP_WATCH);
     curve_node_close(&world->nodes[0]);
@@ -159,7 +160,7 @@ static void a_node_that_denies_is_skipped(void **state)
     add_endpoint(world, &world->plain);
     (void)add_node(world, 0, OURS, 400);
     struct fake_node *node = add_node(world, 1, OURS, 200);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     assert_served(world, node);
     assert_true(fake_node_is_quiet(&world->plain, 0));
 }
@@ -170,7 +171,7 @@ static void a_wrong_key_does_not_end_a_call_that_another_node_may_serve(void **s
     struct world *world = *state;
     (void)add_node(world, 0, OTHER, 200);
     struct fake_node *node = add_node(world, 1, OURS, 500);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     consens_future_t *get = send_get(world);
     assert_false(consens_future_wait(get, 300));
     atomic_store(&world->nodes[1].zap_status, 200);
@@ -183,7 +184,7 @@ static void a_silent_node_that_took_the_token_is_no_denial(void **state)
     struct world *world = *state;
     (void)add_node(world, 0, OURS, 400);
     struct fake_node *node = add_node(world, 1, OURS, 200);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     assert_served(world, node);
     consens_request_t *put = consens_request_put("k", 1, "v", 1);
     consens_request_set_timeout(put, 100);
@@ -195,7 +196,7 @@ static void a_node_that_cannot_know_yet_is_waited_for(void **state)
 {
     struct world *world = *state;
     struct fake_node *node = add_node(world, 0, OURS, CURVE_NODE_DEFERS);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     consens_future_t *get = send_get(world);
     assert_false(consens_future_wait(get, 100));
     atomic_store(&world->nodes[0].zap_status, 200);
@@ -207,7 +208,7 @@ static void a_token_of_another_cluster_is_named(void **state)
 {
     struct world *world = *state;
     (void)add_node(world, 0, OTHER, 200);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     assert_end(send_put(world), CONSENS_UNAUTHORIZED, "token belongs to another cluster");
     consens_client_destroy(&world->client);
     scratch_write("own.pem", "-----BEGIN CERTIFICATE-----\n");
@@ -229,7 +230,7 @@ static void a_client_with_a_token_never_speaks_plain(void **state)
     struct world *world = *state;
     fake_node_open(&world->plain);
     add_endpoint(world, &world->plain);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     assert_end(send_get(world), CONSENS_UNAUTHORIZED, "not encrypted");
     assert_end(send_put(world), CONSENS_UNAUTHORIZED, "not encrypted");
     assert_true(fake_node_is_quiet(&world->plain, 0));
@@ -274,7 +275,7 @@ static consens_future_t *lose_put(struct world *world, int second_zap_status)
 {
     struct fake_node *node = add_node(world, 0, OURS, 200);
     (void)add_node(world, 1, OURS, second_zap_status);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     consens_future_t *put = send_put(world);
     fake_node_open_session(node, 7);
     assert_int_equal(fake_node_ignore(node).command.op.number, OP_PUT);
@@ -307,7 +308,7 @@ static void a_missing_right_is_final(void **state)
 {
     struct world *world = *state;
     struct fake_node *node = add_node(world, 0, OURS, 200);
-    open_client(world, NULL);
+    open_client(world, nullptr);
     consens_future_t *put = send_put(world);
     fake_node_open_session(node, 7);
     fake_node_serve(node, CS_FORBIDDEN);
@@ -318,9 +319,9 @@ static void a_bad_token_or_ca_file_yields_no_client(void **state)
 {
     struct world *world = *state;
     const char *const rows[][3] = {
-        {NULL, NULL, "the token is empty"},
-        {"", NULL, "the token is empty"},
-        {world->text + 1, NULL, "does not begin with"},
+        {nullptr, nullptr, "the token is empty"},
+        {"", nullptr, "the token is empty"},
+        {world->text + 1, nullptr, "does not begin with"},
         {world->text, "missing.pem", "cannot read the CA file missing.pem: No such file"},
         {world->text, ".", "Is a directory"},
         {world->text, "/dev/zero", "is not a CA file"},
@@ -328,8 +329,8 @@ static void a_bad_token_or_ca_file_yields_no_client(void **state)
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         char error[256] = "";
-        assert_null(
-            consens_client_new_secure(NULL, rows[i][0], rows[i][1], error, sizeof error));
+        assert_null(consens_client_new_secure(nullptr, rows[i][0], rows[i][1], error,
+                                              sizeof error));
         assert_non_null(strstr(error, rows[i][2]));
         assert_null(strstr(error, world->text + strlen(TOKEN_PREFIX)));
     }

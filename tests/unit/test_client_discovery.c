@@ -46,13 +46,13 @@ static void report(uint32_t node, uint64_t generation, uint32_t mask)
 static int open_world(void **state)
 {
     (void)state;
-    world = (struct world){0};
+    world = (struct world){};
     for (uint32_t i = 0; i < NODES; i++) {
         fake_node_open(&world.nodes[i]);
         world.nodes[i].shows_identity_requests = true;
         world.statuses[i] = CS_NOT_FOUND;
     }
-    world.client = consens_client_new(world.nodes[0].endpoint, NULL, 0);
+    world.client = consens_client_new(world.nodes[0].endpoint, nullptr, 0);
     consens_client_set_discovery(world.client, true);
     return 0;
 }
@@ -81,7 +81,7 @@ static void serve(uint32_t node)
         return;
     }
     struct fake_call call = fake_node_take(&world.nodes[node]);
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     struct response reply = {.result.status = world.statuses[node]};
     bool is_poll = call.request.command.op.number == OP_ENDPOINTS;
     if (is_poll) {
@@ -194,7 +194,7 @@ static void the_given_endpoint_stays_although_no_member_has_it(void **state)
 
 static void answer_poll(struct client_hand *hand, const struct endpoints_report *report)
 {
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     assert_int_equal(client_hand_take(hand, 0).command.op.number, OP_ENDPOINTS);
     endpoints_report_pack(&packed, report);
     const struct response reply = {.id = DISCOVERY_ID,
@@ -289,7 +289,7 @@ static void the_port_of_a_url_must_show_its_cluster_or_its_process(void **state)
     static const struct client_credential PLAIN;
     static struct endpoints url = {.count = 1,
                                    .items = {{.name = "url", .locate = locate}}};
-    struct error error = {0};
+    struct error error = {};
     (void)state;
     for (uint32_t i = 0; i < NODES; i++) {
         report(i, 1, 1u << i);
@@ -322,5 +322,5 @@ int main(void)
         TEST(a_ready_node_that_refuses_does_not_keep_the_client),
         cmocka_unit_test(a_report_may_have_further_fields_but_must_be_whole),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -71,7 +71,7 @@ static void begin(const char *list)
     links = (struct links){};
     assert_true(links_init(&links, &endpoints));
     links.wake_descriptor = eventfd(0, EFD_CLOEXEC);
-    assert_false(choose(&(uint64_t){0}));
+    assert_false(choose(&(uint64_t){}));
 }
 
 /* Only the lookups' signal ends the wait. */
@@ -81,7 +81,7 @@ static void let_first_respond(void)
     while (links.names[0].is_resolving) {
         struct pollfd item = {.fd = links.wake_descriptor, .events = POLLIN};
         assert_int_equal(poll(&item, 1, PATIENCE_MS), 1);
-        assert_int_equal(eventfd_read(item.fd, &(eventfd_t){0}), 0);
+        assert_int_equal(eventfd_read(item.fd, &(eventfd_t){}), 0);
         (void)links_take_names(&links);
     }
 }
@@ -118,7 +118,7 @@ static void urls_of_listed_members_are_not_asked(void **state)
     (void)state;
     begin_with_first_node();
     now_ms += 500;
-    assert_true(choose(&(uint64_t){0}));
+    assert_true(choose(&(uint64_t){}));
     assert_int_equal(
         survey("tcp://127.0.0.1:20001,tcp://127.0.0.1:20002,tcp://127.0.0.1:20003"),
         SURVEY_SEND);
@@ -174,7 +174,7 @@ static void a_call_that_leaves_the_first_node_waits_for_the_next_url(void **stat
     begin_with_first_node();
     now_ms += 500;
     links_avoid(&links, 0);
-    assert_false(choose(&(uint64_t){0}));
+    assert_false(choose(&(uint64_t){}));
     assert_int_equal(count_lookups(), URLS);
 }
 

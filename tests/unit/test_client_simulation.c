@@ -179,7 +179,7 @@ static void open_client(void)
 {
     char text[512] = "";
     struct endpoints endpoints;
-    struct error error = {0};
+    struct error error = {};
     uint32_t count = sim.net->nodes->count * sim.spacing;
     for (uint32_t i = 0; i < count; i++) {
         size_t bytes = strlen(text);
@@ -188,7 +188,7 @@ static void open_client(void)
     assert_true(endpoints_parse(text, &endpoints, &error));
     struct consens_client *client = client_alloc();
     struct calls *calls = calls_new(client, &endpoints);
-    CHECK(calls != NULL);
+    CHECK(calls != nullptr);
     for (uint32_t i = 0; i < count; i++) {
         if (i % sim.spacing != 0) {
             calls->links.items[i].address[0] = '\0';
@@ -251,7 +251,7 @@ static void name_key(uint32_t key, char out_name[KEY_BYTES])
 /* Revision 0: there is no such key. */
 static struct kv_item find_item(const char *name)
 {
-    struct kv_item item = {0};
+    struct kv_item item = {};
     (void)kv_get(net_state(sim.net), view_of_text(name), &item);
     return item;
 }
@@ -284,7 +284,7 @@ static void hear(const struct consens_event *event, void *context)
     (void)context;
     require(event->kind != CONSENS_EVENT_END, "the watch goes on");
     for (uint32_t i = 0; i < event->item_count; i++) {
-        unsigned long key = strtoul((const char *)event->items[i]->key + 2, NULL, 10);
+        unsigned long key = strtoul((const char *)event->items[i]->key + 2, nullptr, 10);
         require(key < sim.key_count, "the watch tells only of keys that exist");
         sim.keys[key].is_told = true;
     }
@@ -299,7 +299,7 @@ static void begin_watch(void)
     consens_request_t *request = consens_request_watch("k/", 2);
     consens_request_set_since(request, 0);
     consens_request_set_timeout(request, sim.timeout_ms);
-    sim.watch = consens_watch(sim.client, request, hear, NULL);
+    sim.watch = consens_watch(sim.client, request, hear, nullptr);
     consens_request_destroy(&request);
 }
 
@@ -336,7 +336,7 @@ static consens_request_t *request_for(enum role role, struct actor *actor)
 static void maybe_send(enum role role)
 {
     struct actor *actor = &sim.actors[role];
-    if (actor->future != NULL || (sim.seed >> role & 1) == 0 ||
+    if (actor->future != nullptr || (sim.seed >> role & 1) == 0 ||
         sim.write_count >= WRITES_MAX || draw_below(&sim.random, 200) != 0) {
         return;
     }
@@ -351,7 +351,7 @@ static void maybe_send(enum role role)
 static void maybe_judge(enum role role)
 {
     struct actor *actor = &sim.actors[role];
-    if (actor->future == NULL || !consens_future_is_done(actor->future)) {
+    if (actor->future == nullptr || !consens_future_is_done(actor->future)) {
         return;
     }
     const struct consens_answer *answer = consens_future_get(actor->future);
@@ -416,7 +416,7 @@ static void judge_burst(void)
     struct burst *burst = &sim.burst;
     for (uint32_t i = 0; i < BURST_CALLS && burst->open_count > 0; i++) {
         consens_future_t *future = burst->futures[i];
-        if (future == NULL) {
+        if (future == nullptr) {
             continue;
         }
         if (draw_below(&sim.random, 500) == 0) {
@@ -462,7 +462,7 @@ static void check_progress(void)
     }
     for (uint32_t role = 0; role < ROLES; role++) {
         const struct actor *actor = &sim.actors[role];
-        if (actor->future == NULL) {
+        if (actor->future == nullptr) {
             continue;
         }
         require(time_ms() < actor->future->deadline_ms, "a request ends at its deadline");
@@ -552,7 +552,7 @@ static bool is_busy(void)
 {
     bool is_any = !is_late(0) || sim.burst.open_count > 0;
     for (uint32_t role = 0; role < ROLES; role++) {
-        is_any = is_any || sim.actors[role].future != NULL;
+        is_any = is_any || sim.actors[role].future != nullptr;
     }
     return is_any;
 }
@@ -627,8 +627,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(retries_at_the_limit_of_requests_all_complete),
     };
     if (argc == 3) {
-        first_seed = strtoull(argv[1], NULL, 10);
-        seed_count = strtoull(argv[2], NULL, 10);
+        first_seed = strtoull(argv[1], nullptr, 10);
+        seed_count = strtoull(argv[2], nullptr, 10);
     }
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -14,7 +14,7 @@ static void reconnect(struct client_hand *hand)
     struct links *links = &hand->calls->links;
     link_close(&links->items[1]);
     links->items[1].due_ms = UINT64_MAX;
-    links->items[0].report = (struct link_report){0};
+    links->items[0].report = (struct link_report){};
     links->items[0].state = LINK_CLOSED;
     calls_lose_link(hand->calls, 0, hand->now_ms);
     links->items[0].state = LINK_READY;
@@ -29,7 +29,7 @@ static void take_question(struct client_hand *hand)
 
 static void report(struct client_hand *hand, struct endpoints_report content)
 {
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     endpoints_report_pack(&packed, &content);
     client_hand_answer(
         hand, 0,
@@ -182,7 +182,7 @@ static consens_future_t *watch(struct client_hand *hand,
     consens_request_t *request = consens_request_watch("k", 1);
     consens_request_set_since(request, 3);
     set_option(request);
-    consens_future_t *future = consens_watch(hand->client, request, ignore, NULL);
+    consens_future_t *future = consens_watch(hand->client, request, ignore, nullptr);
     consens_request_destroy(&request);
     client_hand_pass(hand, 1);
     assert_int_equal(client_hand_take(hand, 0).watching.since, 3);
@@ -288,5 +288,5 @@ int main(void)
         CLIENT_HAND_TEST(a_cluster_that_forms_during_the_first_call_is_asked_again),
         CLIENT_HAND_TEST(a_starting_node_serves_its_status_and_local_reads),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -237,5 +237,5 @@ int main(void)
         TEST(a_cluster_with_a_quorum_does_not_yield_to_a_restored_one),
         TEST(a_cluster_without_a_quorum_does_not_yield_to_an_empty_one),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -26,14 +26,14 @@ static void the_node_stores_the_digests_of_a_token_with_all_its_terms(void **sta
     char text[CONSENS_TOKEN_BYTES];
     struct token token;
     struct error error;
-    consens_token_new(NULL, text);
+    consens_token_new(nullptr, text);
     assert_true(token_parse(view_of_text(text), &token, &error));
     consens_request_t *request =
         consens_request_token_add("pay/ci", 6, text, CONSENS_TOKEN_REPLACE);
     consens_request_grant(request, CONSENS_RIGHT_WRITE, "pay/app/", 8);
     consens_request_set_token_ttl(request, 5000);
     consens_request_grant(request, CONSENS_RIGHT_READ, "pub/", 4);
-    consens_request_grant(request, CONSENS_RIGHT_MONITOR, NULL, 0);
+    consens_request_grant(request, CONSENS_RIGHT_MONITOR, nullptr, 0);
     assert_true(user_of(request).replaces);
     secure_add("pay", "{'admin':true,'delegate':true}");
     struct request sent = secure_request("pay", OP_TOKEN_ADD, "pay/ci");
@@ -84,5 +84,5 @@ int main(void)
         cmocka_unit_test(a_set_changes_only_what_is_given),
         cmocka_unit_test(wrong_uses_are_refused),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -61,7 +61,7 @@ static void an_address_of_the_machine_counts_last(void **state)
 static void a_name_server_may_be_the_reason_for_no_match(void **state)
 {
     (void)state;
-    moving_host_ip = NULL;
+    moving_host_ip = nullptr;
     assert_int_equal(find("x", "127.0.0.1", "127.0.0.1", MOVING_HOST), -1);
     assert_true(settings.is_name_unknown);
 }
@@ -92,7 +92,7 @@ static void only_the_names_of_listeners_must_resolve(void **state)
     (void)state;
     struct settings_source source = {.file = "a.cfg", .data = "."};
     char error[ERROR_BYTES];
-    moving_host_ip = NULL;
+    moving_host_ip = nullptr;
     scratch_write("a.cfg",
                   "cluster\n    secret = s\n    node\n        listens\n"
                   "            http = \"" MOVING_HOST ":3000\"\n"

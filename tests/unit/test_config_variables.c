@@ -52,9 +52,9 @@ int getaddrinfo(const char *name,
 static int load(struct settings_source source, const char *const *entries)
 {
     char texts[VARIABLES_MAX][ENTRY_BYTES];
-    char *variables[VARIABLES_MAX + 1] = {0};
+    char *variables[VARIABLES_MAX + 1] = {};
     char values[2][ENVIRONMENT_TEXT_BYTES];
-    for (size_t i = 0; entries[i] != NULL; i++) {
+    for (size_t i = 0; entries[i] != nullptr; i++) {
         (void)snprintf(texts[i], ENTRY_BYTES, "CONSENS_%s", entries[i]);
         variables[i] = texts[i];
     }
@@ -66,7 +66,7 @@ static int load(struct settings_source source, const char *const *entries)
 }
 
 #define SOURCE(...)            ((struct settings_source){__VA_ARGS__})
-#define LOAD_WITH(source, ...) load(source, (const char *const[]){__VA_ARGS__, NULL})
+#define LOAD_WITH(source, ...) load(source, (const char *const[]){__VA_ARGS__, nullptr})
 #define LOAD(...)              LOAD_WITH(SOURCE(0), __VA_ARGS__)
 #define THREE                  "NODES=kv-0.kv,kv-1.kv,kv-2.kv", "INSECURE=1"
 
@@ -78,7 +78,7 @@ static const struct settings_node *own(void)
 static void assert_refused(int code, const char *words)
 {
     assert_int_equal(code, 2);
-    if (strstr(error.text, words) == NULL) {
+    if (strstr(error.text, words) == nullptr) {
         assert_string_equal(error.text, words);
     }
 }
@@ -354,7 +354,7 @@ static void a_single_node_does_not_depend_on_the_host_name(void **state)
 static void a_command_skips_no_variable_that_may_name_its_cluster(void **state)
 {
     (void)state;
-    struct error skipped = {0};
+    struct error skipped = {};
     const struct settings_source command = {.is_client = true,
                                             .is_any_node = true,
                                             .out_skipped = &skipped};

@@ -26,7 +26,7 @@ static struct secret secret_of(uint8_t first)
 static X509 *issue(uint8_t first, const char *hosts)
 {
     struct secret secret = secret_of(first);
-    EVP_PKEY *key = NULL;
+    EVP_PKEY *key = nullptr;
     X509 *certificate = authority_issue(&secret, "n1", hosts, NOW_S, &key);
     assert_int_equal(X509_check_private_key(certificate, key), 1);
     EVP_PKEY_free(key);
@@ -37,14 +37,14 @@ static X509 *issue(uint8_t first, const char *hosts)
 static STACK_OF(X509) * read_file(uint32_t count)
 {
     const struct secrets secrets = {count, {secret_of(0), secret_of(1)}};
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     authority_append_file(&secrets, &text);
     assert_int_equal(server_keys_find(view_of_buffer(&text)).count, count);
     BIO *source = BIO_new_mem_buf(text.data, (int)text.bytes);
     STACK_OF(X509) *authorities = sk_X509_new_null();
     for (uint32_t i = 0; i < count; i++) {
-        assert_true(
-            sk_X509_push(authorities, PEM_read_bio_X509(source, NULL, NULL, NULL)) > 0);
+        assert_true(sk_X509_push(authorities, PEM_read_bio_X509(source, nullptr, nullptr,
+                                                                nullptr)) > 0);
     }
     (void)BIO_free(source);
     buffer_fini(&text);
@@ -56,7 +56,7 @@ static int verify(uint8_t first, uint32_t trusted_count, int purpose, time_t now
     X509 *certificate = issue(first, "a.example");
     STACK_OF(X509) *authorities = read_file(trusted_count);
     X509_STORE_CTX *context = X509_STORE_CTX_new();
-    assert_int_equal(X509_STORE_CTX_init(context, NULL, certificate, NULL), 1);
+    assert_int_equal(X509_STORE_CTX_init(context, nullptr, certificate, nullptr), 1);
     X509_STORE_CTX_set0_trusted_stack(context, authorities);
     X509_STORE_CTX_set_flags(context, X509_V_FLAG_X509_STRICT);
     X509_STORE_CTX_set_time(context, 0, now_s);
@@ -113,10 +113,10 @@ static void a_certificate_names_each_host_once(void **state)
     X509 *certificate =
         issue(0, "a.example. a.example  10.0.0.1 [::1] ::1 *.kv.example b:3000 \xc3\xa4");
     GENERAL_NAMES *names =
-        X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+        X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr);
     assert_int_equal(sk_GENERAL_NAME_num(names), 4);
-    assert_int_equal(X509_check_host(certificate, "a.example", 0, 0, NULL), 1);
-    assert_int_equal(X509_check_host(certificate, "x.kv.example", 0, 0, NULL), 1);
+    assert_int_equal(X509_check_host(certificate, "a.example", 0, 0, nullptr), 1);
+    assert_int_equal(X509_check_host(certificate, "x.kv.example", 0, 0, nullptr), 1);
     assert_int_equal(X509_check_ip_asc(certificate, "10.0.0.1", 0), 1);
     assert_int_equal(X509_check_ip_asc(certificate, "::1", 0), 1);
     GENERAL_NAMES_free(names);
@@ -131,5 +131,5 @@ int main(void)
         cmocka_unit_test(a_certificate_is_valid_from_yesterday_for_thirty_days),
         cmocka_unit_test(a_certificate_names_each_host_once),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

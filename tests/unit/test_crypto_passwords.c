@@ -73,5 +73,5 @@ int main(void)
         cmocka_unit_test(the_hashes_of_etcd_are_verified),
         cmocka_unit_test(the_thread_makes_salted_hashes_in_the_form_of_etcd),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -23,9 +23,9 @@ static struct peer_keys make_keys(const char *firsts)
 
 static bool says(const struct dialing *dialing, uint64_t now_ms, const char *words)
 {
-    struct error why = {0};
+    struct error why = {};
     return dialing_explain(dialing, "n1", now_ms, &why) &&
-           strstr(why.text, words) != NULL;
+           strstr(why.text, words) != nullptr;
 }
 
 /* Returns the time of the last failure. */
@@ -93,7 +93,7 @@ static void a_mismatch_is_explained_by_the_own_mode(void **state)
     (void)state;
     const struct peer_keys keys = make_keys("a");
     struct dialing dialing;
-    dialing_init(&dialing, NULL, 1, false);
+    dialing_init(&dialing, nullptr, 1, false);
     assert_true(says(&dialing, fail_for_long(&dialing, DIALING_MISMATCH),
                      "n1 accepts only encrypted connections"));
     dialing_init(&dialing, &keys, 1, false);
@@ -112,5 +112,5 @@ int main(void)
         cmocka_unit_test(only_failures_that_persist_are_reported),
         cmocka_unit_test(a_mismatch_is_explained_by_the_own_mode),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

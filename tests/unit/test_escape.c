@@ -12,9 +12,9 @@ static const struct {
     const char *masked;
 } ROWS[] = {
     {"", "", "", ""},
-    {"\xc3\x9b \xc2\xa0\xe2\x82\xac\xf0\x9f\x98\x80", NULL, NULL, NULL},
-    {"a\\b", "a\\\\b", NULL, NULL},
-    {"a\tb\r\n", "a\\tb\\x0d\\n", NULL, "a?b??"},
+    {"\xc3\x9b \xc2\xa0\xe2\x82\xac\xf0\x9f\x98\x80", nullptr, nullptr, nullptr},
+    {"a\\b", "a\\\\b", nullptr, nullptr},
+    {"a\tb\r\n", "a\\tb\\x0d\\n", nullptr, "a?b??"},
     {"\r\x1b[m\x7f", "\\x0d\\x1b[m\\x7f", "\\x0d\\x1b[m\\x7f", "??[m?"},
     {"\xc2\x9bm", "\\xc2\\x9bm", "\\xc2\\x9bm", "??m"},
     {"\x9bm\xe2\x82", "\\x9bm\\xe2\\x82", "\\x9bm\\xe2\\x82", "?m??"},
@@ -25,7 +25,7 @@ static const struct {
 static void assert_shown(struct cs_buffer *out, const char *text, const char *wanted)
 {
     buffer_append(out, "", 1);
-    assert_string_equal((const char *)out->data, wanted != NULL ? wanted : text);
+    assert_string_equal((const char *)out->data, wanted != nullptr ? wanted : text);
     buffer_fini(out);
 }
 
@@ -34,7 +34,7 @@ static void only_text_reaches_the_terminal(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
         struct cs_view text = view_of_text(ROWS[i].text);
-        struct cs_buffer out = {0};
+        struct cs_buffer out = {};
         escape_append(&out, text);
         assert_shown(&out, ROWS[i].text, ROWS[i].line);
         escape_append_lines(&out, text);
@@ -50,5 +50,5 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_text_reaches_the_terminal),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

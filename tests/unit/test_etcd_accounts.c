@@ -25,7 +25,7 @@
 static void be(const char *name)
 {
     etcd_rig.caller = (struct etcd_caller){
-        .client_name = name != NULL ? view_of_text(name) : (struct cs_view){0}};
+        .client_name = name != nullptr ? view_of_text(name) : (struct cs_view){}};
 }
 
 /* pg may read and write [a, c) through two roles, only read r, and only write w. */
@@ -105,7 +105,7 @@ static void logins_and_tokens_get_the_errors_that_clients_know(void **state)
     ASK("/auth/authenticate", "'name':'pg'", BAD_PASSWORD);
     ASK("/auth/authenticate", "'password':'first'", BAD_PASSWORD);
     ASK("/auth/authenticate", "'name':'root'", "error 2: auth: *no password user");
-    be(NULL);
+    be(nullptr);
     ASK("/kv/range", "'key':<a>", NO_NAME);
     ASK("/maintenance/status", "", "r1 version:* leader:*");
     ASK("/auth/status", "", NO_NAME);
@@ -341,7 +341,7 @@ static void a_secure_node_refuses_a_watch_and_keeps_its_stream(void **state)
     expect_refused_watches(CANCELED("invalid auth token"));
     be("unknown");
     expect_refused_watches(CANCELED("permission denied"));
-    be(NULL);
+    be(nullptr);
     expect_refused_watches(CANCELED("user name is empty"));
 }
 
@@ -373,5 +373,5 @@ int main(void)
         ETCD_TEST(a_secure_node_refuses_a_watch_and_keeps_its_stream),
         ETCD_TEST(a_watch_with_a_malformed_token_does_not_run_as_an_anonymous_one),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -34,7 +34,7 @@ static void add_ann(void)
     struct user ann = {.grant_count = 1, .grants = {{view_of_text("a/"), true}}};
     struct token token;
     struct error error;
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     assert_true(token_parse(view_of_text(ANN), &token, &error));
     ann.digests = token_digests_of(&token);
     user_pack(&value, &ann);
@@ -59,7 +59,7 @@ expect_trust(const char *path, const char *request, const char *pattern, bool is
 {
     struct etcd_rig_call *call = etcd_rig_open(path);
     assert_false(etcd_call_is_trusted(call->call));
-    if (request != NULL) {
+    if (request != nullptr) {
         etcd_rig_send(call, request);
     } else {
         etcd_call_authenticate(call->call);
@@ -88,14 +88,14 @@ static void a_secure_node_refuses_with_the_errors_that_clients_know(void **state
     etcd_rig.caller.token = view_of_text(WRONG);
     ASK("/maintenance/status", "", BAD_TOKEN);
     ASK("/cluster/member/list", "'linearizable':true", "r0 members{*");
-    expect_trust("/kv/put", NULL, BAD_TOKEN, false);
+    expect_trust("/kv/put", nullptr, BAD_TOKEN, false);
     expect_trust("/kv/put", "{'key':<a/x>}", BAD_TOKEN, false);
     ASK("/auth/authenticate", "'name':'ann','password':'" WRONG "'", BAD_PASSWORD);
     ASK("/auth/authenticate", "'name':'an','password':'" ANN "'", BAD_PASSWORD);
     ASK("/auth/authenticate", "'name':'ann','password':'secret'", BAD_PASSWORD);
 
     etcd_rig.caller.token = view_of_text("Bearer " ANN);
-    expect_trust("/kv/put", NULL, "", true);
+    expect_trust("/kv/put", nullptr, "", true);
     ASK("/kv/put", "'key':<a/x>", "r2");
     ASK("/kv/range", "'key':<a/>,'range_end':<a0>,'count_only':true", "r2 count:1");
     ASK("/kv/range", "'key':<a/>,'range_end':<b>", DENIED);
@@ -262,7 +262,7 @@ static void calls_wait_for_a_leader_unless_they_demand_one(void **state)
     ASK("/watch", "'create_request':{'key':<c>}", "error 14: etcdserver: no leader");
     assert_in_range(etcd_rig.nodes->now_ms - began_ms, 0, 100);
     etcd_rig_run(5500);
-    etcd_rig.nodes->filter = NULL;
+    etcd_rig.nodes->filter = nullptr;
     etcd_rig_expect(put, "r2 | ok");
     etcd_rig_expect(range, "r? | ok");
     etcd_rig_expect(renewal, "r? ID:7 TTL:60");
@@ -487,5 +487,5 @@ int main(void)
         ETCD_TEST(members_have_the_ids_that_status_and_move_leader_use),
         ETCD_TEST(members_are_promoted_and_removed_by_id),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -48,7 +48,7 @@ static void cancel_in_lane_and_delete(const char *txn)
     callbacks->is_congested = is_congested;
     etcd_rig_close(begin("/kv/txn", txn));
     etcd_rig_ask("/kv/deleterange", "{'key':<m/1>}", "r1");
-    callbacks->is_congested = NULL;
+    callbacks->is_congested = nullptr;
     expect_no_key();
 }
 
@@ -79,7 +79,7 @@ static void writes_that_wait_for_a_leader_are_dropped(void **state)
     etcd_rig_run(2000);
     etcd_rig_close(begin("/kv/put", "{'key':<m/1>}"));
     etcd_rig_close(begin("/kv/txn", CREATE("", "")));
-    etcd_rig.nodes->filter = NULL;
+    etcd_rig.nodes->filter = nullptr;
     expect_no_key();
 }
 
@@ -99,7 +99,7 @@ static void writes_that_a_dead_leader_has_lost_are_not_sent_again(void **state)
     etcd_rig_close(begin("/kv/txn", CREATE("", "")));
     etcd_rig_close(begin("/kv/put", "{'key':<m/1>}"));
     nodes_kill(nodes, replica_view(service_of_rig()->replica)->leader_index);
-    nodes->filter = NULL;
+    nodes->filter = nullptr;
     etcd_rig_run(2000);
     expect_no_key();
 }
@@ -146,5 +146,5 @@ int main(void)
         ETCD_TEST(a_write_that_keeps_its_order_needs_no_client),
         ETCD_TEST(a_transport_may_drop_only_the_response_of_a_read),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -49,7 +49,7 @@ static unsigned long hash_at(int revision)
     etcd_rig_send(call, request);
     etcd_rig_expect(call, "r* hash:* | ok");
     // The rig clears only the length of its output.
-    unsigned long hash = strtoul(strchr((char *)call->output.data, ':') + 1, NULL, 10);
+    unsigned long hash = strtoul(strchr((char *)call->output.data, ':') + 1, nullptr, 10);
     etcd_rig_close(call);
     return hash;
 }
@@ -154,5 +154,5 @@ int main(void)
         ETCD_TEST(writes_between_pages_do_not_change_it),
         ETCD_TEST(a_lost_revision_is_replaced_unless_it_was_named),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

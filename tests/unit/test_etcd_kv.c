@@ -135,7 +135,7 @@ static void bounds_longer_than_a_key_cover_the_same_keys(void **state)
     enum { VARIANTS = 81 };
     static uint8_t bytes[3][LIMIT_KEY_BYTES + 1];
     for (unsigned i = 0; i < VARIANTS * VARIANTS; i++) {
-        struct arena arena = {0};
+        struct arena arena = {};
         const struct key_range given = {long_key(bytes[0], i % VARIANTS),
                                         long_key(bytes[1], i / VARIANTS)};
         struct key_range range =
@@ -162,7 +162,7 @@ static void expect_when_full(const char *path, const char *request, const char *
 {
     etcd_rig.on_request = fill_links;
     etcd_rig_ask(path, request, pattern);
-    etcd_rig.on_request = NULL;
+    etcd_rig.on_request = nullptr;
     atomic_fetch_sub(&etcd_rig.router->clients.links->bytes, LIMIT_UNREAD_BYTES);
 }
 
@@ -350,5 +350,5 @@ int main(void)
         ETCD_TEST(each_list_of_a_txn_may_be_full),
         ETCD_TEST(the_depth_of_a_txn_has_a_limit_of_its_own),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -19,7 +19,7 @@ static bool lose_all(void *context, const struct nodes_frame *frame)
 static bool lose_to_leader(void *context, const struct nodes_frame *frame)
 {
     uint32_t leader = *(const uint32_t *)context;
-    return lose_all(NULL, frame) || (frame->from != leader && frame->to != leader);
+    return lose_all(nullptr, frame) || (frame->from != leader && frame->to != leader);
 }
 
 static struct etcd_rig_call *begin_watch(void)
@@ -74,5 +74,5 @@ int main(void)
         ETCD_TEST(a_node_that_is_cut_off_makes_the_client_repeat_each_call),
         ETCD_TEST(a_watch_is_told_of_no_leader_only_after_it_could_resume_elsewhere),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -541,5 +541,5 @@ int main(void)
         ETCD_TEST(a_watch_without_memory_for_a_large_revision_can_be_resumed),
         ETCD_TEST(a_watch_batches_revisions_and_ends_without_a_quorum),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

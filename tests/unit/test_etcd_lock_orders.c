@@ -82,7 +82,7 @@ static const struct kv *newest_state(void)
 /* All 0 if the key is missing. */
 static struct kv_item item_of(const struct client *client)
 {
-    struct kv_item item = {0};
+    struct kv_item item = {};
     (void)kv_get(newest_state(), view_of_text(client->key), &item);
     return item;
 }
@@ -104,9 +104,9 @@ static bool is_first(const struct client *client)
 
 static void abandon(struct attempt *attempt)
 {
-    if (attempt->call != NULL) {
+    if (attempt->call != nullptr) {
         etcd_rig_close(attempt->call);
-        attempt->call = NULL;
+        attempt->call = nullptr;
     }
 }
 
@@ -135,7 +135,7 @@ static void acquire(struct client *client)
         abandon(other);
     }
     other->is_alone = false;
-    *attempt = (struct attempt){.is_alone = other->call == NULL};
+    *attempt = (struct attempt){.is_alone = other->call == nullptr};
     (void)snprintf(attempt->value, TEXT_BYTES, "v%u", ++world.call_count);
     (void)snprintf(request, sizeof request, "{'name':<m>,'lease':%d,'value':<%s>}",
                    client->lease, attempt->value);
@@ -188,7 +188,7 @@ static void judge(struct client *client)
 {
     for (size_t i = 0; i < CALLS_MAX; i++) {
         struct attempt *attempt = &client->attempts[i];
-        if (attempt->call != NULL && attempt->call->has_ended) {
+        if (attempt->call != nullptr && attempt->call->has_ended) {
             take_outcome(client, attempt);
         }
     }
@@ -219,7 +219,7 @@ static void act(struct client *client)
     uint32_t choice = draw(10);
     if (choice < 2) {
         abandon(attempt);
-    } else if (choice < 4 && attempt->call != NULL) {
+    } else if (choice < 4 && attempt->call != nullptr) {
         attempt->call->is_stalled = !attempt->call->is_stalled;
     } else if (choice < 5 || (choice < 7 && client->holds)) {
         release(client);
@@ -305,11 +305,11 @@ static void a_lock_has_one_holder_and_no_dead_waiter_in_any_order(void **state)
 int main(int argc, char **argv)
 {
     if (argc == 3) {
-        first_seed = strtoull(argv[1], NULL, 10);
-        seed_count = strtoull(argv[2], NULL, 10);
+        first_seed = strtoull(argv[1], nullptr, 10);
+        seed_count = strtoull(argv[2], nullptr, 10);
     }
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lock_has_one_holder_and_no_dead_waiter_in_any_order),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

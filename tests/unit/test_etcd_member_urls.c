@@ -40,9 +40,9 @@ static void a_setting_that_no_client_can_use_is_refused(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
         struct advertised address;
-        struct error error = {0};
+        struct error error = {};
         if (advertised_read_setting(ROWS[i][0], true, &address, &error) ||
-            strstr(error.text, ROWS[i][1]) == NULL) {
+            strstr(error.text, ROWS[i][1]) == nullptr) {
             fail_msg("%s: %s", ROWS[i][0], error.text);
         }
     }
@@ -70,7 +70,7 @@ static void check_rows(const struct settings_node *own,
                        const struct cluster_report *report,
                        const struct row *rows)
 {
-    for (; rows->authority != NULL; rows++) {
+    for (; rows->authority != nullptr; rows++) {
         struct address local;
         struct error error;
         assert_true(address_read("", rows->local, &local, &error));
@@ -97,12 +97,12 @@ static void a_node_without_a_name_repeats_what_the_client_used(void **state)
                        {"", "[fd00::1]:23", "http://[fd00::1]:23"},
                        {"0.0.0.0:23", "10.0.0.1:23", "http://10.0.0.1:23"},
                        {"#initially=[a:1;b:1]", "10.0.0.1:23", "http://10.0.0.1:23"},
-                       {0}});
+                       {}});
     report.members[report.member_count++].url = view_of_text("http://127.0.0.1:24");
     check_rows(&OWN, &report,
                (struct row[]){{"kv:23", "10.0.0.1:23", "http://kv:24"},
                               {"localhost:23", "127.0.0.1:23", "http://127.0.0.1:24"},
-                              {0}});
+                              {}});
 }
 
 static void an_advertised_url_yields_only_where_it_is_wrong(void **state)
@@ -117,14 +117,14 @@ static void an_advertised_url_yields_only_where_it_is_wrong(void **state)
                (struct row[]){{"localhost:1", "10.0.0.1:23", "http://localhost:2"},
                               {"n1:23", "10.0.0.1:23", "http://n2:23"},
                               {"10.0.0.1:23", "10.0.0.1:23", "http://n2:23"},
-                              {0}});
+                              {}});
     report.members[1].url = view_of_text("https://kv.example:2 http://n2:23 ");
     check_rows(&OWN, &report,
                (struct row[]){{"N1:23", "10.0.0.1:23", "http://n2:23"},
                               {"balancer:23", "10.0.0.1:23", "https://kv.example:2"},
-                              {0}});
+                              {}});
     report.members[1].url = view_of_text("http://127.0.0.1:23");
-    check_rows(&OWN, &report, (struct row[]){{"n1:23", "10.0.0.1:23", ""}, {0}});
+    check_rows(&OWN, &report, (struct row[]){{"n1:23", "10.0.0.1:23", ""}, {}});
 }
 
 int main(void)
@@ -136,5 +136,5 @@ int main(void)
         cmocka_unit_test(a_node_without_a_name_repeats_what_the_client_used),
         cmocka_unit_test(an_advertised_url_yields_only_where_it_is_wrong),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -391,7 +391,7 @@ static void a_selection_holds_only_what_it_counts(void **state)
 {
     (void)state;
     enum { KEYS = 1000 };
-    struct arena arena = {0};
+    struct arena arena = {};
     struct range_response selection;
     Pb__RangeRequest request = PB__RANGE_REQUEST__INIT;
     request.key = message_bytes(view_of_text("a"));
@@ -486,5 +486,5 @@ int main(void)
         RANGES_TEST(large_reads_of_a_write_show_the_state_at_their_place),
         RANGES_TEST(a_deletion_returns_more_than_a_logged_result_holds),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

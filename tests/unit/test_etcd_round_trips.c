@@ -93,7 +93,7 @@ static uint64_t start_native(uint32_t seat, struct request request)
 static uint64_t await_native(uint64_t ticket)
 {
     uint64_t ms = 0;
-    for (; nodes_answer_to(etcd_rig.nodes, ticket) == NULL && ms < ETCD_TIMEOUT_MS;
+    for (; nodes_answer_to(etcd_rig.nodes, ticket) == nullptr && ms < ETCD_TIMEOUT_MS;
          ms++) {
         run(1);
     }
@@ -159,7 +159,7 @@ static void check_calls(uint32_t seat, uint64_t write)
         await(start("/watch", "{'create_request':{'key':<k>}}"), "* created"), 0);
     (void)count("/auth/enable", "{}");
     assert_int_equal(count("/auth/authenticate", "{'name':'root','password':'p'}"), read);
-    etcd_rig.nodes->filter = NULL;
+    etcd_rig.nodes->filter = nullptr;
     deliver(UINT64_MAX);
 }
 
@@ -181,5 +181,5 @@ int main(void)
         ETCD_TEST(calls_at_the_leader_take_the_listed_round_trips),
         ETCD_TEST(calls_at_a_follower_take_the_listed_round_trips),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

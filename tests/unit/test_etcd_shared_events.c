@@ -30,7 +30,7 @@ static bool is_deaf;
 /* On all nodes, so that several revisions precede the next turn. */
 static void apply(struct operation operation)
 {
-    struct cs_buffer logged = {0};
+    struct cs_buffer logged = {};
     struct command command = {.op = operation};
     command_pack(&logged, &command);
     struct reader reader = reader_over(view_of_buffer(&logged), false);
@@ -157,7 +157,7 @@ static void only_watches_of_etcd_get_several_revisions_in_a_message(void **state
 {
     (void)state;
     watch_engine((struct request){.is_etcd = true});
-    watch_engine((struct request){0});
+    watch_engine((struct request){});
     watch_engine((struct request){.command.op.listing.keys_only = true});
     change_all();
     etcd_rig_run(20);
@@ -302,7 +302,7 @@ static void a_key_and_a_prefix_are_not_mixed(void **state)
 static void a_resync_gets_no_change_ahead_of_its_scan(void **state)
 {
     (void)state;
-    watch_engine((struct request){0});
+    watch_engine((struct request){});
     is_deaf = true;
     watch_engine((struct request){.watching.has_since = true});
     put("a", 1);
@@ -401,5 +401,5 @@ int main(void)
         ETCD_TEST(a_slow_watcher_delays_no_other_in_a_shortage_of_memory),
         ETCD_TEST(the_engine_keeps_no_message_beyond_its_turn),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -75,12 +75,12 @@ static int read_file(void)
 {
     static struct survey checked;
     int code = read_source((struct backup_source){PATH, .is_only_checked = true});
-    if (backup.survey != NULL) {
+    if (backup.survey != nullptr) {
         memcpy(&checked, backup.survey, sizeof checked);
     }
     assert_int_equal(read_source((struct backup_source){.path = PATH}), code);
-    assert_int_equal(backup.kv != NULL, code == 0);
-    if (backup.survey != NULL) {
+    assert_int_equal(backup.kv != nullptr, code == 0);
+    if (backup.survey != nullptr) {
         assert_int_equal(backup.survey->misfit_count, checked.misfit_count);
         assert_int_equal(backup.survey->state_bytes, checked.state_bytes);
     }
@@ -90,7 +90,7 @@ static int read_file(void)
 static void expect_damage(const char *cause)
 {
     assert_int_equal(read_file(), 65);
-    if (strstr(error.text, cause) == NULL) {
+    if (strstr(error.text, cause) == nullptr) {
         fail_msg("%s", error.text);
     }
 }
@@ -107,7 +107,7 @@ static struct kv_item get(const char *key)
 static void keys_keep_revisions_versions_and_leases_with_any_page_size(void **state)
 {
     (void)state;
-    struct cs_digest first = {0};
+    struct cs_digest first = {};
     for (uint32_t page_bytes = 512; page_bytes <= 65536; page_bytes *= 2) {
         begin_again(page_bytes);
         (void)write_sample(false);
@@ -193,8 +193,8 @@ static void several_passes_find_the_same_rows_as_one(void **state)
     for (uint64_t deletions_per_pass = 1; deletions_per_pass <= 4; deletions_per_pass++) {
         struct latest_rows newest;
         uint64_t sum = 0;
-        assert_true(latest_rows_find(&newest, &bolt, deletions_per_pass, NULL));
-        latest_rows_walk(&newest, &bolt, NULL, count_change, &sum);
+        assert_true(latest_rows_find(&newest, &bolt, deletions_per_pass, nullptr));
+        latest_rows_walk(&newest, &bolt, nullptr, count_change, &sum);
         latest_rows_fini(&newest);
         assert_int_equal(sum, 4000 + 9000 + 10 + 11 + 3 * 12);
     }
@@ -390,7 +390,7 @@ static void accounts_are_carried_over_and_count_for_the_origin(void **state)
 /* Adds a row that has only its name. */
 static void add_name(struct cs_view name)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     protobuf_put_bytes(&value, 1, name);
     bolt_file_add(&file, name, view_of_buffer(&value));
     buffer_fini(&value);

@@ -33,7 +33,7 @@ static struct etcd_directory etcd;
 
 static struct error json_of(const char *text)
 {
-    struct error json = {0};
+    struct error json = {};
     for (; *text != '\0'; text++) {
         error_add(&json, "%s",
                   *text == '`'   ? "\""
@@ -46,7 +46,7 @@ static struct error json_of(const char *text)
 static void write_file(const char *path, const struct cs_buffer *content)
 {
     FILE *stream = fopen(path, "w");
-    CHECK(stream != NULL);
+    CHECK(stream != nullptr);
     assert_int_equal(fwrite(content->data, 1, content->bytes, stream), content->bytes);
     assert_int_equal(fclose(stream), 0);
 }
@@ -58,7 +58,7 @@ static void write_database(const char *const *rows)
     struct bolt_file database =
         bolt_file_begin(open("db", O_RDWR | O_CREAT | O_TRUNC, 0600), 512);
     bolt_file_open_bucket(&database, "members");
-    for (char id = '1'; *rows != NULL; rows++, id++) {
+    for (char id = '1'; *rows != nullptr; rows++, id++) {
         bolt_file_add(&database, view_of(&id, 1), view_of_text(json_of(*rows).text));
     }
     store_big_u64(index, last_index);
@@ -100,7 +100,7 @@ static struct error snap_path(unsigned index)
 
 static void write_snap(unsigned index, const char *members, const char *store)
 {
-    struct cs_buffer content = {0};
+    struct cs_buffer content = {};
     raft_file_encode_snap(&content, index, members, view_of_text(json_of(store).text));
     write_file(snap_path(index).text, &content);
     buffer_fini(&content);
@@ -133,7 +133,7 @@ static enum etcd_opening open_with(const char *const *rows)
 
 static void expect_with(const char *const *rows, const char *expected)
 {
-    struct error list = {0};
+    struct error list = {};
     assert_int_equal(open_with(rows), ETCD_OPENED);
     for (uint32_t i = 0; i < etcd.members.count; i++) {
         const struct etcd_member *member = &etcd.members.items[i];
@@ -147,7 +147,7 @@ static void expect_with(const char *const *rows, const char *expected)
 
 // etcd 3.5.1 to 3.5.19 leave each row as it was added.
 static const char *const STALE[] = {"{`name`:`a`,`peerURLs`:[`u`]}",
-                                    "{`peerURLs`:[`v`],`isLearner`:true}", NULL};
+                                    "{`peerURLs`:[`v`],`isLearner`:true}", nullptr};
 
 static void expect(const char *expected)
 {
@@ -224,7 +224,7 @@ static void an_older_snap_file_counts_only_if_the_wal_continues_it(void **state)
     purge_wal();
     assert_int_equal(unlink(snap_path(take_snapshot("1=1 2=2", "")).text), 0);
     expect("1:a:u: 2::v::learner ?");
-    expect_with((const char *[]){STALE[0], "{`name`:`b`,`peerURLs`:[`w`]}", NULL},
+    expect_with((const char *[]){STALE[0], "{`name`:`b`,`peerURLs`:[`w`]}", nullptr},
                 "1:a:u: 2:b:w::learner ");
 }
 
@@ -246,7 +246,7 @@ static void a_restore_has_its_names_only_in_the_wal(void **state)
     change(ADD, 1, "`name`:`new`,`peerURLs`:[`u`]");
     (void)take_snapshot("1=1", PEER(1, "u"));
     expect_with((const char *[]){"{`name`:`a`,`peerURLs`:[`x`],`clientURLs`:[`y`]}",
-                                 STALE[1], NULL},
+                                 STALE[1], nullptr},
                 "1:new:u: ");
 }
 
@@ -257,7 +257,7 @@ static void a_removed_member_stays_out_despite_its_row_or_a_second_add(void **st
     publish(2, "late");
     expect("1:a:u:c ");
     change(ADD, 2, "`peerURLs`:[`v`]"); // refused by etcd
-    expect_with((const char *[]){STALE[0], NULL}, "1:a:u:c ");
+    expect_with((const char *[]){STALE[0], nullptr}, "1:a:u:c ");
 }
 
 static void keys_of_the_v2_api_cannot_name_a_member(void **state)

@@ -138,7 +138,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(many_small_deleted_keys_take_little_memory),
     };
     if (argc == 2) {
-        file_bytes = strtoull(argv[1], NULL, 10) * MB;
+        file_bytes = strtoull(argv[1], nullptr, 10) * MB;
     }
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

@@ -35,17 +35,17 @@ static void import(uint64_t bytes)
     kv_destroy(&kv);
     memset(&survey, 0, sizeof survey);
     assert_true(bolt_open(&bolt, fileno(database), bytes));
-    kv = etcd_import(&bolt, &limits, NULL, &survey, &digest);
+    kv = etcd_import(&bolt, &limits, nullptr, &survey, &digest);
     assert_non_null(kv);
 }
 
 static struct bolt_file begin_database(void)
 {
-    if (database != NULL) {
+    if (database != nullptr) {
         (void)fclose(database);
     }
     database = tmpfile();
-    CHECK(database != NULL);
+    CHECK(database != nullptr);
     return bolt_file_begin(fileno(database), 512);
 }
 
@@ -188,13 +188,13 @@ static void check_tail(const struct tail *tail)
                                             2,  &corrupt};
     uint64_t before = kv_revision(kv);
     raft_file_begin(&file);
-    for (unsigned i = 0; i < REQUESTS_MAX && tail->requests[i] != NULL; i++) {
+    for (unsigned i = 0; i < REQUESTS_MAX && tail->requests[i] != nullptr; i++) {
         add(APPLIED + 1 + i, tail->requests[i]);
     }
     assert_true(scan());
     const char *why = takeover_log_execute(&wal, &imported, &replay);
-    if ((why != NULL ? REFUSED : (int)(kv_revision(kv) - before)) != tail->revisions) {
-        fail_msg("%s %s", tail->requests[0], why != NULL ? why : "has another effect");
+    if ((why != nullptr ? REFUSED : (int)(kv_revision(kv) - before)) != tail->revisions) {
+        fail_msg("%s %s", tail->requests[0], why != nullptr ? why : "has another effect");
     }
 }
 
@@ -312,7 +312,7 @@ static void the_wal_says_who_is_a_member_and_the_database_gives_names(void **sta
     change(10, 3, 5, "\"peerURLs\":[\"x\"]");
     raft_file_print(&file, RAFT_FILE_SNAPSHOT, "1=50 3{1=9}"); // never committed
     assert_true(scan());
-    assert_true(etcd_members_read(&bolt, &wal, &(struct etcd_snap){0}, &members, &error));
+    assert_true(etcd_members_read(&bolt, &wal, &(struct etcd_snap){}, &members, &error));
     error.text[0] = '\0';
     for (const struct etcd_member *at = members.items; at < members.items + members.count;
          at++) {
@@ -373,5 +373,5 @@ int main(void)
         cmocka_unit_test(an_entry_has_the_rights_of_its_user),
         cmocka_unit_test(origins_show_how_members_differ),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -58,7 +58,7 @@ static bool seen_leased;
 /* Applies the command as the log stores it. */
 static enum cs_status apply(struct command command)
 {
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     command_pack(&packed, &command);
     struct reader reader = reader_over(view_of_buffer(&packed), true);
     assert_true(command_unpack(&reader, &command));
@@ -109,9 +109,9 @@ static bool collect(struct etcd_output *to, struct cs_view bytes, struct error *
 {
     (void)to;
     (void)why;
-    if (before_write != NULL) {
+    if (before_write != nullptr) {
         before_write();
-        before_write = NULL;
+        before_write = nullptr;
     }
     buffer_append(&file, bytes.data, bytes.bytes);
     return true;
@@ -119,7 +119,7 @@ static bool collect(struct etcd_output *to, struct cs_view bytes, struct error *
 
 static void open_file(void)
 {
-    struct progress_bar progress = {0};
+    struct progress_bar progress = {};
     bool has_hash = false;
     scratch_write_bytes("db", file.data, file.bytes);
     (void)close(bolt.descriptor);
@@ -155,7 +155,7 @@ static void save_and_convert(void)
 
 static struct cs_digest digest_records(struct kv *state)
 {
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     kv_save_begin(state, &records);
     while (kv_save_next(state, MIB) == KV_SAVE_MORE) {
     }
@@ -175,7 +175,7 @@ static struct cs_digest digest_records(struct kv *state)
 /* The records also cover what the state's digest does not: tombstones and the level. */
 static void expect_same_state(void)
 {
-    struct progress_bar progress = {0};
+    struct progress_bar progress = {};
     struct snapshot_head head;
     assert_true(native_bucket_is_valid(&bolt));
     struct kv *loaded = native_bucket_load(&bolt, &progress, &head);
@@ -190,7 +190,7 @@ static struct etcd_lease find_lease(uint64_t id)
 {
     struct bolt_cursor cursor;
     struct bolt_row row;
-    struct etcd_lease lease = {0};
+    struct etcd_lease lease = {};
     assert_true(bolt_cursor_open(&cursor, &bolt, "lease"));
     while (lease.id != id) {
         assert_true(bolt_cursor_next(&cursor, &row) && etcd_unpack_lease(&row, &lease));
@@ -230,8 +230,8 @@ static uint64_t expect_same_keys(void)
 {
     struct bolt_cursor cursor;
     struct bolt_row row;
-    struct etcd_change change = {0};
-    uint64_t counts[2] = {0};
+    struct etcd_change change = {};
+    uint64_t counts[2] = {};
     assert_true(bolt_cursor_open(&cursor, &bolt, "key"));
     while (bolt_cursor_next(&cursor, &row)) {
         assert_true(etcd_unpack_change(&row, &change));
@@ -246,7 +246,7 @@ static uint64_t expect_same_keys(void)
     assert_string_equal(bolt.why.text, "");
     assert_int_equal(counts[0], kv_item_count(kv));
     assert_int_equal(change.revision, output.revision);
-    struct cs_buffer mark = {0};
+    struct cs_buffer mark = {};
     assert_true(bolt_get(&bolt, "meta", "finishedCompactRev", &mark));
     assert_int_equal(load_big_u64(mark.data), output.revision);
     buffer_fini(&mark);
@@ -286,7 +286,7 @@ static void expect_all(void)
 static void add_user(uint32_t number)
 {
     char name[16];
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     (void)snprintf(name, sizeof name, "user%u", number / 3);
     struct user user = {.name = view_of_text(name), .is_admin = true};
     store_u32(user.digests.hash, number + 1);
@@ -320,10 +320,10 @@ static void write_randomly(uint64_t *seed)
 {
     static uint8_t keys[2][LIMIT_KEY_BYTES];
     char once[16];
-    const struct user *user = kv_user_after(kv, view_of(NULL, 0));
+    const struct user *user = kv_user_after(kv, view_of(nullptr, 0));
     struct command command = {.op = {.number = OP_PUT, .key = draw_key(seed, keys[0])}};
     command.op.value = view_of(filler, draw_any_width(seed) % 9000);
-    command.user = user != NULL && draw_below(seed, 2) == 0 ? user->id : 0;
+    command.user = user != nullptr && draw_below(seed, 2) == 0 ? user->id : 0;
     uint32_t kind = draw_below(seed, 16);
     if (kind < 4) {
         command.op.ttl_ms = 1 + draw_below(seed, 90000);
@@ -425,7 +425,7 @@ static void no_lease_of_a_ttl_has_the_id_of_a_real_one(void **state)
     save_and_convert();
     struct bolt_cursor cursor;
     struct bolt_row row;
-    struct etcd_change change = {0};
+    struct etcd_change change = {};
     assert_true(bolt_cursor_open(&cursor, &bolt, "key") &&
                 bolt_cursor_next(&cursor, &row) && etcd_unpack_change(&row, &change));
     bolt_cursor_close(&cursor);
@@ -501,7 +501,7 @@ static void damage_two_chunks(void)
 
 static void change_auth(struct auth_change change)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     auth_change_pack(&value, &change);
     assert_int_equal(
         APPLY(.op = {.number = OP_AUTH_CHANGE, .value = view_of_buffer(&value)}), CS_OK);
@@ -543,12 +543,12 @@ static void etcd_gets_the_accounts_but_not_the_login_key(void **state)
     assert_null(memmem(file.data, file.bytes, key.data, key.bytes));
     accounts_forget_key(&kv->accounts);
     expect_same_state();
-    struct kv *imported = etcd_import(&bolt, &limits, NULL, &survey, &digest);
-    assert_true(imported != NULL && kv_auth_is_enabled(imported));
+    struct kv *imported = etcd_import(&bolt, &limits, nullptr, &survey, &digest);
+    assert_true(imported != nullptr && kv_auth_is_enabled(imported));
     assert_int_equal(kv_auth_revision(imported), kv_auth_revision(kv));
     assert_int_equal(kv_bytes(imported), kv_bytes(kv));
     for (const struct account *own = kv_account_after(kv, view_of_text("root"));
-         own != NULL; own = kv_account_after(kv, own->name)) {
+         own != nullptr; own = kv_account_after(kv, own->name)) {
         const struct account *copy = kv_account_by_name(imported, own->name);
         const struct permission *right = kv_role_by_name(kv, own->name)->permissions;
         const struct permission *copied =
@@ -611,8 +611,8 @@ static void the_budget_counts_the_memory_and_can_refuse_it(void **state)
 int main(int argc, char **argv)
 {
     if (argc == 3) {
-        first_seed = strtoull(argv[1], NULL, 10);
-        seed_count = strtoull(argv[2], NULL, 10);
+        first_seed = strtoull(argv[1], nullptr, 10);
+        seed_count = strtoull(argv[2], nullptr, 10);
     }
     const struct CMUnitTest tests[] = {
         TEST(random_states_come_back_whole_with_any_index),

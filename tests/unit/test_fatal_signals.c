@@ -25,23 +25,23 @@ static void *observe(void *context)
 {
     struct observed *out = context;
     (void)sigfillset(&out->mask);
-    (void)pthread_sigmask(SIG_SETMASK, &out->mask, NULL);
-    (void)sigaltstack(NULL, &out->before); // a sanitizer's
+    (void)pthread_sigmask(SIG_SETMASK, &out->mask, nullptr);
+    (void)sigaltstack(nullptr, &out->before); // a sanitizer's
     errno = EDOM;
     fatal_signals_prepare_thread();
     out->error = errno;
-    (void)pthread_sigmask(SIG_SETMASK, NULL, &out->mask);
-    (void)sigaltstack(NULL, &out->stack);
+    (void)pthread_sigmask(SIG_SETMASK, nullptr, &out->mask);
+    (void)sigaltstack(nullptr, &out->stack);
     (void)mincore(out->stack.ss_sp, 1, &out->is_resident);
-    return NULL;
+    return nullptr;
 }
 
 static struct observed run_thread(void)
 {
-    struct observed observed = {0};
+    struct observed observed = {};
     pthread_t thread;
-    assert_int_equal(pthread_create(&thread, NULL, observe, &observed), 0);
-    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(pthread_create(&thread, nullptr, observe, &observed), 0);
+    assert_int_equal(pthread_join(thread, nullptr), 0);
     return observed;
 }
 
@@ -74,5 +74,5 @@ int main(void)
         cmocka_unit_test(a_program_that_uses_libconsens_keeps_its_mask_and_its_stack),
         cmocka_unit_test(a_prepared_thread_has_an_untouched_stack_until_it_ends),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -35,7 +35,7 @@ static void each_kind_of_sync_is_announced_and_a_plain_write_is_not(void **state
     assert_int_equal(files.sync_file(files.context, handle), 0);
     assert_int_equal(files.sync_directory(files.context), 0);
     assert_int_equal(count, 3);
-    syncs_observe(NULL, NULL);
+    syncs_observe(nullptr, nullptr);
     assert_int_equal(files.sync_directory(files.context), 0);
     assert_int_equal(count, 3);
     assert_int_equal(files.close_file(files.context, handle), 0);
@@ -49,5 +49,5 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_of_sync_is_announced_and_a_plain_write_is_not),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -46,7 +46,7 @@ const struct etcd_method *etcd_method_of_json(struct cs_view path)
             return &methods[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
@@ -133,20 +133,20 @@ struct etcd_link *etcd_link_open_stream(struct etcd *etcd, struct mux_stream *mu
 
 void etcd_link_close(struct etcd_link **link)
 {
-    if (*link != NULL) {
+    if (*link != nullptr) {
         (*link)->open_count--;
-        *link = NULL;
+        *link = nullptr;
     }
 }
 
 bool etcd_link_receive(struct etcd_link *link)
 {
     void (*next)(void) = link->next;
-    link->next = NULL;
-    if (next != NULL) {
+    link->next = nullptr;
+    if (next != nullptr) {
         next();
     }
-    return next != NULL;
+    return next != nullptr;
 }
 
 struct etcd_call *etcd_call_open(struct etcd_link *link,
@@ -207,10 +207,10 @@ void etcd_call_authenticate(struct etcd_call *call)
 
 void etcd_call_close(struct etcd_call **call)
 {
-    if (*call == NULL) {
+    if (*call == nullptr) {
         return;
     }
-    (*call)->sink = NULL;
+    (*call)->sink = nullptr;
 }
 
 /* ---- the scripted link ---- */
@@ -286,9 +286,9 @@ static enum http_presence check(struct http_client *client, bool is_long_poll)
 
 static void finish(void)
 {
-    if (exchange != NULL) {
+    if (exchange != nullptr) {
         gateway_handler.finish(exchange);
-        exchange = NULL;
+        exchange = nullptr;
     }
 }
 
@@ -304,13 +304,13 @@ static int set_up(void **state)
                                     .client = &client,
                                     .is_stopping = &is_stopping};
     fields[0] = (struct http_field){view_of_text("Host"), view_of_text("localhost")};
-    fields[1] = (struct http_field){0};
+    fields[1] = (struct http_field){};
     is_stopping = false;
     is_ending = false;
-    only_link.next = NULL;
-    last_call = (struct etcd_call){0};
-    gateway = gateway_new(NULL, &settings);
-    session = gateway_handler.open(gateway, -1, NULL);
+    only_link.next = nullptr;
+    last_call = (struct etcd_call){};
+    gateway = gateway_new(nullptr, &settings);
+    session = gateway_handler.open(gateway, -1, nullptr);
     return 0;
 }
 
@@ -320,7 +320,7 @@ static int tear_down(void **state)
     finish();
     gateway_handler.close(session);
     gateway_destroy(&gateway);
-    return only_link.open_count == 0 && last_call.sink == NULL ? 0 : -1;
+    return only_link.open_count == 0 && last_call.sink == nullptr ? 0 : -1;
 }
 
 static void set_field(const char *name, const char *value)
@@ -336,16 +336,16 @@ ask(const char *path, const char *body, void (*next)(void))
     request.path = view_of_text(path);
     request.body = view_of_text(body);
     only_link.next = next;
-    plan = (struct http_plan){0};
+    plan = (struct http_plan){};
     exchange = gateway_handler.begin(session, &request);
     enum http_step step = HTTP_STEP_LATER;
     while ((step = gateway_handler.plan(exchange, &plan)) == HTTP_STEP_LATER) {
     }
     if (step == HTTP_STEP_FAILED) {
-        plan = (struct http_plan){0};
+        plan = (struct http_plan){};
     }
-    const struct http_reply *reply = NULL;
-    while ((reply = gateway_handler.respond(exchange)) == NULL) {
+    const struct http_reply *reply = nullptr;
+    while ((reply = gateway_handler.respond(exchange)) == nullptr) {
         (void)gateway_handler.advance(session, true);
     }
     return reply;
@@ -360,7 +360,7 @@ static void check_reply(const struct http_reply *reply, int status, const char *
 
 static void check_chunk(struct http_stream *stream, enum http_flow flow, const char *text)
 {
-    struct cs_buffer chunk = {0};
+    struct cs_buffer chunk = {};
     assert_int_equal(stream->read(stream, &chunk), flow);
     buffer_append(&chunk, "", 1);
     assert_string_equal((const char *)chunk.data, text);
@@ -378,7 +378,7 @@ static void
 a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch(void **state)
 {
     (void)state;
-    struct http_stream *stream = ask("/v3/watch", CREATE "\n" CREATE, NULL)->stream;
+    struct http_stream *stream = ask("/v3/watch", CREATE "\n" CREATE, nullptr)->stream;
     assert_int_equal(last_call.request_count,
                      0); // the server may still refuse the stream
     assert_null(stream->begin(stream, 0));
@@ -464,7 +464,7 @@ static void a_client_whose_certificate_expires_gets_no_further_event(void **stat
 static void a_lock_gets_a_late_plain_reply_also_when_the_server_stops(void **state)
 {
     (void)state;
-    struct http_stream *stream = ask("/v3/lock", "{}", NULL)->stream;
+    struct http_stream *stream = ask("/v3/lock", "{}", nullptr)->stream;
     assert_null(stream->begin(stream, 0));
     only_link.next = succeed;
     const struct http_reply *reply = stream->begin(stream, 0);
@@ -473,10 +473,10 @@ static void a_lock_gets_a_late_plain_reply_also_when_the_server_stops(void **sta
     stream->destroy(stream);
 
     is_stopping = true;
-    stream = ask("/v3/lock", "{}", NULL)->stream;
+    stream = ask("/v3/lock", "{}", nullptr)->stream;
     assert_int_equal(stream->begin(stream, 0)->status, 503);
     stream->destroy(stream);
-    assert_int_equal(ask("/v3/put", "{}", NULL)->status, 503);
+    assert_int_equal(ask("/v3/put", "{}", nullptr)->status, 503);
 }
 
 static void a_call_that_the_engine_may_not_read_is_refused_as_stopped(void **state)
@@ -484,7 +484,7 @@ static void a_call_that_the_engine_may_not_read_is_refused_as_stopped(void **sta
     (void)state;
     is_ending = true;
     is_stopping = true;
-    check_reply(ask("/v3/put", "{}", NULL), 503,
+    check_reply(ask("/v3/put", "{}", nullptr), 503,
                 "{\"error\":\"etcdserver: server stopped\","
                 "\"message\":\"etcdserver: server stopped\",\"code\":14}");
     assert_null(last_call.sink);
@@ -551,8 +551,9 @@ static void a_stranger_gets_no_admission_and_no_link(void **state)
         request.is_stranger = cases[i].is_stranger;
         request.has_whole_body = cases[i].has_whole_body;
         const struct http_reply *reply = ask(cases[i].path, "{}", succeed);
-        assert_true(reply->status == 401 && reply->is_stranger && reply->stream == NULL);
-        assert_true(plan.pool == HTTP_POOL_NONE && plan.body_name == NULL);
+        assert_true(reply->status == 401 && reply->is_stranger &&
+                    reply->stream == nullptr);
+        assert_true(plan.pool == HTTP_POOL_NONE && plan.body_name == nullptr);
     }
     assert_true(ask("/v3/login", "{}", succeed)->is_stranger);
     assert_true(plan.is_stranger && plan.pool == HTTP_POOL_NONE &&
@@ -580,5 +581,5 @@ int main(void)
         TEST(pages_of_other_sites_make_no_call),
         TEST(a_stranger_gets_no_admission_and_no_link),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

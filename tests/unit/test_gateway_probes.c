@@ -17,7 +17,7 @@
 static bool find(const char *target, struct health_probe *out)
 {
     struct cs_view query = view_of_text(target);
-    struct cs_view path = {0};
+    struct cs_view path = {};
     (void)text_take_part(&query, '?', &path);
     return probes_find(path, query, out);
 }
@@ -25,7 +25,7 @@ static bool find(const char *target, struct health_probe *out)
 static void expect(const char *target, uint32_t troubles, int status, const char *text)
 {
     struct health_probe probe;
-    struct cs_buffer body = {0};
+    struct cs_buffer body = {};
     assert_true(find(target, &probe));
     assert_int_equal(probes_reply(&probe, troubles, &body).status, status);
     buffer_append(&body, "", 1);
@@ -70,9 +70,9 @@ static void liveness_does_not_ask_the_engine(void **state)
 {
     (void)state;
     struct health_probe probe;
-    assert_true(find("/livez", &probe) && probes_method_of(&probe) == NULL);
+    assert_true(find("/livez", &probe) && probes_method_of(&probe) == nullptr);
     assert_true(find("/health?exclude=NOSPACE&serializable=true", &probe) &&
-                probes_method_of(&probe) == NULL);
+                probes_method_of(&probe) == nullptr);
     assert_true(find("/readyz?exclude=linearizable_read", &probe) &&
                 probes_method_of(&probe) == &etcd_local_probe);
     assert_false(find("/readyz/", &probe) || find("/livez/non_learner", &probe) ||
@@ -87,5 +87,5 @@ int main(void)
         cmocka_unit_test(a_replica_is_ready_and_a_joining_node_is_not),
         cmocka_unit_test(liveness_does_not_ask_the_engine),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -369,7 +369,7 @@ static const char *read_to_end(int client)
 static void await_requests(uint32_t count)
 {
     for (int i = 0; i < SOON_MS && fake.request_count < count; i++) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     assert_int_equal(fake.request_count, count);
 }
@@ -395,7 +395,7 @@ static void the_threads_replace_strangers_drain_and_stop(void **state)
                      1);
     read_from(reader, MIB / 4);
     struct cs_buffer start_of_response = output;
-    output = (struct cs_buffer){0};
+    output = (struct cs_buffer){};
     fake.is_held = true;
     put_call(1, "token=good", 1);
     int writer = connect_to(grpc);
@@ -493,13 +493,13 @@ static void beyond_the_budget_a_connection_loses_its_reads_first(void **state)
     for (int i = 0;
          i < SOON_MS && memory_used(MEMORY_TRANSFERS) < (uint64_t)(READS + 1) * MIB;
          i++) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     uint64_t taken_bytes = 0; // by another front
     memory_count(MEMORY_TRANSFERS, &taken_bytes,
                  memory_room(MEMORY_TRANSFERS) + 3 * MIB / 2);
     for (int i = 0; i < SOON_MS && memory_excess() > 0; i++) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     memory_count(MEMORY_TRANSFERS, &taken_bytes, 0);
     grpc_stop(grpc);
@@ -522,7 +522,7 @@ a_call_that_a_stopping_node_has_not_served_is_refused_after_goaway(void **state)
     put_call(1, "", 1);
     put_header(3, "/Renew", "");
     assert_string_equal(talk(), "");
-    struct etcd_call *call = NULL;
+    struct etcd_call *call = nullptr;
     TAILQ_FOREACH(call, &thread_state.link->calls, links)
     {
         fake_end(call, ETCD_UNAVAILABLE, "etcdserver: server stopped");
@@ -608,5 +608,5 @@ int main(void)
         cmocka_unit_test(a_thread_may_fill_a_quota_but_yields_to_one_that_waits),
     };
     log_set_level(LOG_LEVEL_ERROR);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

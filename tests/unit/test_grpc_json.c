@@ -255,5 +255,5 @@ int main(void)
         TEST(a_health_check_is_served_while_grpc_is_withheld),
     };
     log_set_level(LOG_LEVEL_ERROR);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -19,14 +19,14 @@ static void take_data(struct cs_buffer *out)
 static void it_holds_back_no_call_and_is_padded_if_it_fails(void **state)
 {
     (void)state;
-    struct cs_buffer data = {0};
+    struct cs_buffer data = {};
     start(false);
     put_header(1, "/Put", "");
     send_unread();
     struct etcd_sink *sink = &TAILQ_FIRST(&session.streams)->sink;
     sink->announce(sink, MESSAGE_BYTES);
     buffer_append(sink->extend(sink), "\x20\7", 2); // count = 7
-    rig_settle(&session, NULL);
+    rig_settle(&session, nullptr);
     assert_int_equal(session.unsent_bytes, 0);
     sink->end(sink, ETCD_UNAVAILABLE, "");
     assert_null(sink->extend(sink));
@@ -35,8 +35,8 @@ static void it_holds_back_no_call_and_is_padded_if_it_fails(void **state)
 
     take_data(&data);
     assert_int_equal(data.bytes, PREFIX_BYTES + MESSAGE_BYTES);
-    CHECK(data.data != NULL);
-    struct arena arena = {0};
+    CHECK(data.data != nullptr);
+    struct arena arena = {};
     struct error error;
     assert_non_null(message_unpack(&pb__range_response__descriptor,
                                    view_of(data.data + PREFIX_BYTES, MESSAGE_BYTES),
@@ -53,12 +53,12 @@ static struct stream *offer(uint8_t id, struct cs_view message)
     frames.bytes = 0;
     struct stream *stream = TAILQ_LAST(&session.streams, stream_queue);
     stream_receive(stream, view_of(message.data, PREFIX_BYTES));
-    rig_settle(&session, NULL);
+    rig_settle(&session, nullptr);
     if (stream->reserved_bytes > 0) {
         stream_receive(
             stream, view_of(message.data + PREFIX_BYTES, message.bytes - PREFIX_BYTES));
         state_wake(stream);
-        rig_settle(&session, NULL);
+        rig_settle(&session, nullptr);
     }
     return stream;
 }
@@ -76,7 +76,7 @@ static void a_turn_takes_few_parts_however_fast_the_engine_is(void **state)
     assert_true(thread_state_has_work(&thread_state));
     thread_state_advance(&thread_state);
     assert_in_range(PARTS - fake.part_count, 1, 8);
-    rig_settle(&session, NULL);
+    rig_settle(&session, nullptr);
     assert_int_equal(fake.part_count, 0);
 }
 
@@ -91,14 +91,14 @@ static void without_memory_a_large_request_waits_for_others_or_is_refused(void *
     memory_count(MEMORY_TRANSFERS, &taken_bytes, memory_room(MEMORY_TRANSFERS));
 
     fake.is_held = true;
-    const struct stream *last = NULL;
+    const struct stream *last = nullptr;
     for (uint8_t id = 1; id <= 7; id += 2) {
         last = offer(id, message);
     }
     assert_int_equal(fake.request_count, 3);
     assert_false(last->has_ended);
     fake.is_held = false;
-    rig_settle(&session, NULL); // unread responses take their place
+    rig_settle(&session, nullptr); // unread responses take their place
     assert_int_equal(last->code, ETCD_RESOURCE_EXHAUSTED);
 
     memory_count(MEMORY_TRANSFERS, &taken_bytes, 0);
@@ -120,7 +120,7 @@ static void a_stalled_watch_gives_up_its_memory(void **state)
 {
     (void)state;
     static const uint8_t events[RIG_VALUE_BYTES];
-    struct stream *stream = NULL;
+    struct stream *stream = nullptr;
     start(false);
     put_control(NGHTTP2_WINDOW_UPDATE, 0, MIB / 4);
     for (uint32_t id = 1; id <= 5; id += 2) {
@@ -142,7 +142,7 @@ static void a_stalled_watch_gives_up_its_memory(void **state)
     assert_int_equal(fake.call_count, 1);
     for (int i = 0; i < 2000 / SESSION_TICK_MS; i++) {
         session_tick(&session);
-        rig_settle(&session, NULL);
+        rig_settle(&session, nullptr);
     }
     assert_int_equal(fake.call_count, 0);
     assert_in_range(thread_state.memory_bytes, 0, STREAM_WINDOW_BYTES);
@@ -158,5 +158,5 @@ int main(void)
         TEST(a_turn_takes_few_parts_however_fast_the_engine_is),
         TEST(it_holds_back_no_call_and_is_padded_if_it_fails),
         TEST(without_memory_a_large_request_waits_for_others_or_is_refused)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -59,5 +59,5 @@ int main(void)
         TEST(a_cut_off_node_lets_java_repeat_only_what_it_has_not_applied),
         TEST(a_cut_off_node_disowns_its_newest_streamed_reads_but_no_write),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

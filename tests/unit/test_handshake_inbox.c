@@ -54,7 +54,7 @@ static int set_up_with(void **state, bool is_curve)
 {
     struct world *world = calloc(1, sizeof *world);
     assert_non_null(world);
-    seam_replace_recv(NULL, NULL); // links the override of recv()
+    seam_replace_recv(nullptr, nullptr); // links the override of recv()
     world->context = zmq_ctx_new();
     assert_true(inbox_prepare_context(world->context));
     world->router = zmq_socket(world->context, ZMQ_ROUTER);
@@ -153,7 +153,7 @@ static void send_all(int connection, struct cs_view bytes)
 
 static int dial(struct world *world)
 {
-    uint16_t port = (uint16_t)strtoul(strrchr(world->endpoint, ':') + 1, NULL, 10);
+    uint16_t port = (uint16_t)strtoul(strrchr(world->endpoint, ':') + 1, nullptr, 10);
     const struct sockaddr_in address = {.sin_family = AF_INET,
                                         .sin_port = htons(port),
                                         .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -253,7 +253,7 @@ static void a_fast_client_waits_at_its_share_and_loses_nothing(void **state)
 {
     struct world *world = *state;
     uint64_t count = flood(start_client(world), BYTES("\0\x10sixteen bytes..."));
-    UNTIL(held(world) > SHARE_BYTES / 2, poll(NULL, 0, 1));
+    UNTIL(held(world) > SHARE_BYTES / 2, poll(nullptr, 0, 1));
     assert_true(held(world) < SHARE_BYTES + READ_COST_MAX);
     UNTIL(world->received_count == count, turn(world));
     assert_true(held(world) < 100); // the last message may be incomplete
@@ -318,7 +318,7 @@ static void a_frame_that_fills_the_inbox_delays_only_large_ones(void **state)
     int stalled = start_client(world);
     send_header(stalled, 0, CAPACITY_BYTES + SHARE_BYTES);
     send_zeros(stalled, CAPACITY_BYTES);
-    UNTIL(held(world) > CAPACITY_BYTES, poll(NULL, 0, 1));
+    UNTIL(held(world) > CAPACITY_BYTES, poll(nullptr, 0, 1));
     int large = start_client(world);
     send_header(large, 0, 4 * INBOX_OWN_BYTES);
     send_zeros(large, (size_t)4 * INBOX_OWN_BYTES);
@@ -338,7 +338,7 @@ static void a_stalled_frame_keeps_only_what_has_arrived(void **state)
     int stalled = start_client(world);
     send_header(stalled, 0, CAPACITY_BYTES);
     send_zeros(stalled, SHARE_BYTES);
-    UNTIL(held(world) > CAPACITY_BYTES, poll(NULL, 0, 1));
+    UNTIL(held(world) > CAPACITY_BYTES, poll(nullptr, 0, 1));
     int large = start_client(world);
     send_header(large, 0, 4 * INBOX_OWN_BYTES);
     send_zeros(large, (size_t)4 * INBOX_OWN_BYTES);
@@ -358,7 +358,7 @@ static void a_broken_frame_is_released_without_a_further_message(void **state)
     send_all(broken, BYTES("\0\x01m"));
     send_header(broken, 0, SHARE_BYTES);
     send_zeros(broken, SHARE_BYTES / 2);
-    UNTIL(held(world) > SHARE_BYTES, poll(NULL, 0, 1));
+    UNTIL(held(world) > SHARE_BYTES, poll(nullptr, 0, 1));
     zmq_msg_t message;
     (void)zmq_msg_init(&message);
     assert_true(zmq_msg_recv(&message, world->router, 0) > 0);
@@ -375,7 +375,7 @@ static void a_new_connection_does_not_inherit_a_charge(void **state)
     send_header(first, MORE, SHARE_BYTES / 2);
     send_zeros(first, SHARE_BYTES / 2);
     assert_int_equal(shutdown(first, SHUT_WR), 0);
-    UNTIL(is_closed(first), poll(NULL, 0, 1));
+    UNTIL(is_closed(first), poll(nullptr, 0, 1));
     reset_last(world);
     send_all(start_client(world), BYTES("\0\x01m"));
     assert_true(has_message(world, PATIENCE_MS));
@@ -438,7 +438,7 @@ static void encrypted_heartbeats_are_released(void **state)
 {
     struct world *world = *state;
     void *dealer = start_curve_client(world, 1);
-    UNTIL(held(world) > (uint64_t)2 * INBOX_OWN_BYTES, poll(NULL, 0, 1));
+    UNTIL(held(world) > (uint64_t)2 * INBOX_OWN_BYTES, poll(nullptr, 0, 1));
     UNTIL(held(world) < INBOX_OWN_BYTES / 4, turn(world));
     assert_int_equal(zmq_send(dealer, "m", 1, 0), 1);
     UNTIL(world->received_count == 1, turn(world));
@@ -453,7 +453,7 @@ static void encrypted_frames_of_a_heartbeats_size_are_not(void **state)
         assert_int_equal(zmq_send(dealer, "\x04PING\0", 7, ZMQ_SNDMORE), 7);
     }
     assert_int_equal(zmq_send(dealer, "m", 1, 0), 1);
-    UNTIL(held(world) > SHARE_BYTES / 2, poll(NULL, 0, 1));
+    UNTIL(held(world) > SHARE_BYTES / 2, poll(nullptr, 0, 1));
     UNTIL(held(world) == 0, turn(world));
     assert_int_equal(world->received_count, 0);
     (void)zmq_close(dealer);
@@ -480,5 +480,5 @@ int main(void)
         CURVE(encrypted_heartbeats_are_released),
         CURVE(encrypted_frames_of_a_heartbeats_size_are_not),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

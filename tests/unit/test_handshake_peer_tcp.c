@@ -64,5 +64,5 @@ int main(void)
         cmocka_unit_test(a_lost_packet_is_resent_after_8_ms),
         cmocka_unit_test(a_kernel_with_a_slow_clock_resends_as_early_as_it_can),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

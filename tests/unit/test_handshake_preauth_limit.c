@@ -152,5 +152,5 @@ int main(void)
         CURVE_RIG_TEST(a_crowded_address_displaces_only_its_own),
         CURVE_RIG_TEST(many_addresses_displace_the_oldest_stranger_but_no_client),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

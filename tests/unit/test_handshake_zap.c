@@ -96,7 +96,7 @@ static void nobody_is_admitted_without_a_handler_or_a_judge(void **state)
 static void a_handler_can_follow_another_at_once(void **state)
 {
     const struct curve_rig *rig = *state;
-    struct error error = {0};
+    struct error error = {};
     for (int i = 0; i < 900; i++) { // it is a race; a context has 1,023 sockets
         struct zap *zap = zap_open(rig->client_context, &error);
         assert_non_null(zap);
@@ -129,7 +129,7 @@ ask(const struct curve_rig *rig, void *asker, const char *id, const char *mechan
 /* Closes the asker. */
 static void expect_reply(void *asker, const char *id, const char *status)
 {
-    char frames[7][ZAP_USER_ID_BYTES] = {0};
+    char frames[7][ZAP_USER_ID_BYTES] = {};
     for (size_t i = 0; i < sizeof frames / sizeof *frames; i++) {
         (void)zmq_recv(asker, frames[i], sizeof frames[i] - 1, 0);
     }
@@ -180,5 +180,5 @@ int main(void)
         CURVE_RIG_TEST(only_curve_proves_a_key),
         CURVE_RIG_TEST(a_turn_and_the_deferred_requests_are_bounded),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -17,7 +17,7 @@ static void expect(struct nodes *nodes,
     uint64_t ticket = nodes_ask(nodes, seat, operation);
     const struct nodes_answer *answer = nodes_await(nodes, ticket, 1);
     if (answer->reply.result.status != status ||
-        strstr((const char *)answer->value.data, text) == NULL) {
+        strstr((const char *)answer->value.data, text) == nullptr) {
         fail_msg("\"%s\" is not in %s", text, (const char *)answer->value.data);
     }
 }
@@ -63,10 +63,10 @@ static bool make_learners(void *context, const struct nodes_frame *frame)
     }
     assert_int_equal(wire_unpack(view_of_buffer(&frame->bytes), &contents), WIRE_OK);
     if (message->type == PAXOS_HEARTBEAT_REPLY) {
-        struct cs_buffer bytes = {0};
+        struct cs_buffer bytes = {};
         message->heartbeat_reply.recovering = message->heartbeat_reply.abstains = 1;
         message->heartbeat_reply.happy = 0;
-        wire_pack_core(&bytes, message, NULL, NULL);
+        wire_pack_core(&bytes, message, nullptr, nullptr);
         nodes_deliver(tamper->nodes, frame->to, view_of_buffer(&bytes));
         buffer_fini(&bytes);
     }
@@ -256,7 +256,7 @@ static void a_follower_that_lags_is_not_ready(void **state)
     expect(nodes, late, OP_READY, CS_STARTING, "is catching up");
     EXPECT_SUMMARY(nodes, late, "down", "n%u is catching up", late + 1);
     expect(nodes, leader, OP_READY, CS_OK, "");
-    nodes->filter = NULL;
+    nodes->filter = nullptr;
     nodes_run(nodes, 500);
     expect(nodes, late, OP_READY, CS_OK, "");
     nodes_free(&nodes);
@@ -317,5 +317,5 @@ int main(void)
         cmocka_unit_test(the_summary_counts_down_as_nodes_fail),
         cmocka_unit_test(a_small_cluster_is_healthy_only_without_warnings),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

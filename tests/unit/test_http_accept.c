@@ -51,7 +51,7 @@ static void each_form_is_chosen_by_preference(void **state)
         {EVENTS ";q=0", ACCEPT_TEXT, false, false},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct accept accept = {0};
+        struct accept accept = {};
         accept_add(&accept, view_of_text(cases[i].field));
         if (accept_choose_list(&accept) != cases[i].list ||
             accept_wants_problem(&accept) != cases[i].is_problem ||
@@ -64,7 +64,7 @@ static void each_form_is_chosen_by_preference(void **state)
 static void several_fields_are_one_list(void **state)
 {
     (void)state;
-    struct accept accept = {0};
+    struct accept accept = {};
     accept_add(&accept, view_of_text(LINES));
     accept_add(&accept, view_of_text(JSON ";q=0.5"));
     assert_int_equal(accept_choose_list(&accept), ACCEPT_LINES);
@@ -77,5 +77,5 @@ int main(void)
         cmocka_unit_test(each_form_is_chosen_by_preference),
         cmocka_unit_test(several_fields_are_one_list),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

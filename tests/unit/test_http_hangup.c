@@ -18,7 +18,7 @@ static struct rig rig;
 static void await_seen(uint32_t count)
 {
     for (int i = 0; i < RIG_PATIENCE_MS && rig_seen_count(&rig) < count; i++) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     assert_int_equal(rig_seen_count(&rig), count);
 }
@@ -93,7 +93,7 @@ int main(void)
     };
     rig_start(&rig);
     rig_set_silent(&rig, true);
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, nullptr, nullptr);
     rig_stop(&rig);
     return failed;
 }

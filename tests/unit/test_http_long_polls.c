@@ -56,7 +56,7 @@ static void expect(int client, int status)
 static void await_seen(uint32_t count)
 {
     for (int i = 0; i < RIG_PATIENCE_MS && rig_seen_count(&rig) < count; i++) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     assert_int_equal(rig_seen_count(&rig), count);
 }
@@ -164,7 +164,7 @@ static void a_further_request_waits_its_turn(void **state)
     int further = ask("PUT /k" HOST VALUE);
     while (!has_waiting(&rig.http->pools[SERVER_REGULAR]) &&
            clock_now_ms() - started_ms < LIMIT_HTTP_QUEUE_MS) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     (void)close(blocked[0]);
     rig_receive(further, &response, true);
@@ -194,5 +194,5 @@ int main(void)
         TEST(a_further_request_waits_its_turn),
     };
     rig_worker_count = 3;
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

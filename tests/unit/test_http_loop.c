@@ -46,7 +46,7 @@ static int ask(const char *text)
 static void await_counted(uint64_t bytes)
 {
     for (int i = 0; i < RIG_PATIENCE_MS && memory_used(MEMORY_TRANSFERS) < bytes; i++) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     assert_true(memory_used(MEMORY_TRANSFERS) >= bytes);
 }
@@ -123,9 +123,9 @@ int main(void)
         TEST(a_partial_body_is_counted_and_delays_nobody),
         TEST(a_silent_engine_gets_a_limited_number_of_requests),
     };
-    struct rlimit files = {0};
+    struct rlimit files = {};
     (void)getrlimit(RLIMIT_NOFILE, &files);
     files.rlim_cur = files.rlim_max;
     (void)setrlimit(RLIMIT_NOFILE, &files);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -36,5 +36,5 @@ int main(void)
         cmocka_unit_test(a_peer_has_hung_up_once_it_stops_sending),
         cmocka_unit_test(no_connection_never_hangs_up),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

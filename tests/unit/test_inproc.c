@@ -35,7 +35,7 @@ static int make_context(void **state)
 {
     (void)state;
     context = zmq_ctx_new();
-    return context == NULL ? -1 : 0;
+    return context == nullptr ? -1 : 0;
 }
 
 // Not a teardown: after a failed test it would wait for ever for the ends left open.
@@ -107,10 +107,10 @@ static void answer(struct router *port, const struct taken *taken, uint64_t revi
 /* Answers each request with its key as the value, until it sees the key "stop". */
 static void *echo(void *port)
 {
-    struct taken taken = {0};
+    struct taken taken = {};
     while (strcmp(taken.key, "stop") != 0) {
         if (!receive(port, &taken)) {
-            return NULL;
+            return nullptr;
         }
         answer(port, &taken, 1);
     }
@@ -124,7 +124,7 @@ static thread_local int client_poll = -1; // stays open
 static struct inproc *open_client(void)
 {
     client_poll = client_poll < 0 ? epoll_create1(EPOLL_CLOEXEC) : client_poll;
-    return inproc_open(context, client_poll, NULL);
+    return inproc_open(context, client_poll, nullptr);
 }
 
 static uint32_t ask(struct inproc *client, const char *key, uint32_t *tickets)
@@ -140,7 +140,7 @@ static uint32_t ask(struct inproc *client, const char *key, uint32_t *tickets)
 // Returns the owner of the next response.
 static void *await(struct inproc *client, struct response *out_reply)
 {
-    struct inproc_pending pending = {0};
+    struct inproc_pending pending = {};
     struct epoll_event event;
     (void)inproc_flush(client);
     while (!inproc_take(client, out_reply, &pending) &&
@@ -166,10 +166,10 @@ static void *call_many(void *ignored)
 {
     (void)ignored;
     struct inproc *client = open_client();
-    uintptr_t wrong = client == NULL ? 1 : 0;
+    uintptr_t wrong = client == nullptr ? 1 : 0;
     for (int i = 0; i < ECHO_CALLS && wrong == 0; i++) {
         char key[KEY_BYTES];
-        struct response reply = {0};
+        struct response reply = {};
         (void)snprintf(key, sizeof(key), "%p-%d", (void *)client, i);
         wrong += call(client, key, &reply) && has_value(&reply, key) ? 0 : 1;
     }
@@ -183,22 +183,22 @@ static void answers_reach_the_worker_that_asked(void **state)
 {
     (void)state;
     struct router *port = open_port();
-    pthread_t engine = {0};
-    assert_int_equal(pthread_create(&engine, NULL, echo, port), 0);
-    pthread_t crowd[CROWD] = {0};
+    pthread_t engine = {};
+    assert_int_equal(pthread_create(&engine, nullptr, echo, port), 0);
+    pthread_t crowd[CROWD] = {};
     for (int i = 0; i < CROWD; i++) {
-        assert_int_equal(pthread_create(&crowd[i], NULL, call_many, NULL), 0);
+        assert_int_equal(pthread_create(&crowd[i], nullptr, call_many, nullptr), 0);
     }
     for (int i = 0; i < CROWD; i++) {
-        void *wrong = NULL;
+        void *wrong = nullptr;
         pthread_join(crowd[i], &wrong);
         assert_null(wrong);
     }
     struct inproc *client = open_client();
-    struct response reply = {0};
+    struct response reply = {};
     assert_true(call(client, "stop", &reply));
     assert_true(has_value(&reply, "stop"));
-    void *ended = NULL;
+    void *ended = nullptr;
     pthread_join(engine, &ended);
     assert_ptr_equal(ended, port);
     inproc_close(&client);
@@ -211,8 +211,8 @@ static void a_client_may_open_before_the_engine_listens(void **state)
 {
     (void)state;
     struct inproc *client = open_client();
-    struct taken taken = {0};
-    (void)ask(client, "early", NULL);
+    struct taken taken = {};
+    (void)ask(client, "early", nullptr);
     assert_true(inproc_flush(client));
     struct router *port = open_port();
     assert_true(receive(port, &taken));
@@ -228,9 +228,9 @@ static void a_late_answer_is_not_taken_for_that_of_the_next_call(void **state)
     (void)state;
     struct router *port = open_port();
     struct inproc *client = open_client();
-    struct response reply = {0};
-    struct taken first = {0};
-    struct taken second = {0};
+    struct response reply = {};
+    struct taken first = {};
+    struct taken second = {};
     uint32_t tickets = 0;
     inproc_abandon(client, ask(client, "first", &tickets));
     assert_true(tickets == 0 && inproc_count_abandoned(client) == 1);
@@ -266,7 +266,7 @@ static void a_busy_link_has_bundles_both_ways_in_order(void **state)
     static const uint8_t large[64 * 1024];
     struct router *port = open_port();
     struct inproc *client = open_client();
-    struct taken all[BUNDLED + 1] = {0};
+    struct taken all[BUNDLED + 1] = {};
     struct request get = {.command.op = {.number = OP_GET, .key = view_of("k", 1)},
                           .timeout_ms = 1000,
                           .is_etcd = true};
@@ -311,9 +311,9 @@ static void workers_have_no_shares(void **state)
                                       .op.key = view_of("k", 1),
                                       .op.value = view_of(value, sizeof value)},
                           .timeout_ms = 1000};
-    struct taken taken = {0};
+    struct taken taken = {};
     for (uint32_t i = 0; i < CALLS; i++) {
-        (void)inproc_ask(client, &put, &(struct inproc_pending){0});
+        (void)inproc_ask(client, &put, &(struct inproc_pending){});
         assert_true(inproc_flush(client) && receive(port, &taken));
         assert_int_equal(taken.value_bytes, sizeof value);
     }
@@ -328,11 +328,11 @@ static void a_kept_answer_outlasts_the_next_one(void **state)
     static uint8_t value[LIMIT_VALUE_BYTES];
     struct router *port = open_port();
     struct inproc *client = open_client();
-    struct response replies[2] = {0};
-    struct inproc_message *kept[2] = {NULL};
-    struct taken taken = {0};
+    struct response replies[2] = {};
+    struct inproc_message *kept[2] = {nullptr};
+    struct taken taken = {};
     for (size_t i = 0; i < 2; i++) {
-        (void)ask(client, "k", NULL);
+        (void)ask(client, "k", nullptr);
         assert_true(inproc_flush(client) && receive(port, &taken));
         memset(value, (int)i, sizeof value);
         struct response reply = {.id = taken.ticket,
@@ -358,11 +358,11 @@ static void kept_answers_share_bundles_that_the_budget_need_not_count(void **sta
     static uint8_t values[BUNDLED][2000];
     struct router *port = open_port();
     struct inproc *client = open_client();
-    struct taken all[BUNDLED] = {0};
+    struct taken all[BUNDLED] = {};
     struct response replies[BUNDLED];
     struct inproc_message *kept[BUNDLED];
     for (size_t i = 0; i < BUNDLED; i++) {
-        (void)ask(client, "k", NULL);
+        (void)ask(client, "k", nullptr);
         assert_true(inproc_flush(client) && receive(port, &all[i]));
     }
     const uint64_t counted_bytes = memory_used(MEMORY_TRANSFERS);
@@ -411,11 +411,11 @@ static void a_client_is_refused_when_there_are_no_more_sockets(void **state)
     // With a port, so that no connection is pending: libzmq needs a socket to end those.
     struct router *port = try_to_open_port(small);
     assert_non_null(port);
-    struct inproc *clients[4] = {NULL};
+    struct inproc *clients[4] = {nullptr};
     int opened = 0;
     for (int i = 0; i < 4; i++) {
-        clients[i] = inproc_open(small, -1, NULL);
-        opened += clients[i] != NULL ? 1 : 0;
+        clients[i] = inproc_open(small, -1, nullptr);
+        opened += clients[i] != nullptr ? 1 : 0;
     }
     assert_in_range(opened, 1, 2);
     for (int i = 0; i < 4; i++) {
@@ -440,5 +440,5 @@ int main(void)
         IN_CONTEXT(one_engine_listens_and_the_next_one_at_once_after_it),
         IN_CONTEXT(a_client_is_refused_when_there_are_no_more_sockets),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -16,7 +16,7 @@ static void begin(void)
 {
     out.bytes = 0;
     json = json_over(&out);
-    json_open_object(&json, NULL);
+    json_open_object(&json, nullptr);
 }
 
 static int tear_down(void **state)
@@ -48,10 +48,10 @@ static void commas_separate_values_at_every_depth(void **state)
     (void)state;
     begin();
     json_open_array(&json, "a");
-    json_open_object(&json, NULL);
+    json_open_object(&json, nullptr);
     json_close_object(&json);
-    json_put_text(&json, NULL, NULL);
-    json_put_u64_or_null(&json, NULL, true, 0);
+    json_put_text(&json, nullptr, nullptr);
+    json_put_u64_or_null(&json, nullptr, true, 0);
     json_close_array(&json);
     json_put_u64_or_null(&json, "n", false, 1);
     json_close_line(&json);
@@ -118,10 +118,10 @@ static void a_malformed_byte_is_found_at_any_offset(void **state)
     (void)state;
     for (size_t at = 0; at < 20; at++) {
         uint8_t text[] = "twenty bytes of text";
-        struct cs_buffer written = {0};
+        struct cs_buffer written = {};
         struct json writer = json_over(&written);
         text[at] = 0x80;
-        json_put_bytes(&writer, NULL, view_of(text, 20));
+        json_put_bytes(&writer, nullptr, view_of(text, 20));
         assert_int_equal(written.data[0], '{');
         buffer_fini(&written);
     }
@@ -138,5 +138,5 @@ int main(void)
         cmocka_unit_test(bytes_are_text_if_they_are_utf8),
         cmocka_unit_test(other_bytes_are_base64),
     };
-    return cmocka_run_group_tests(tests, NULL, tear_down);
+    return cmocka_run_group_tests(tests, nullptr, tear_down);
 }

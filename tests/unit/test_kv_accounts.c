@@ -19,7 +19,7 @@ static struct kv *kv;
 
 static enum auth_verdict change(struct auth_change wanted)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     struct response response;
     auth_change_pack(&value, &wanted);
     const struct command command = {
@@ -86,7 +86,7 @@ static int teardown(void **state)
 
 static void reload(void)
 {
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     const struct cs_digest digest = kv_digest(kv);
     const uint64_t bytes = kv_bytes(kv);
     kv_save_begin(kv, &records);
@@ -120,9 +120,9 @@ static uint32_t mask_of(uint32_t first, uint32_t end)
 
 static bool may_list(struct cs_view key, struct cs_view end)
 {
-    struct missing_right missing = {0};
+    struct missing_right missing = {};
     const struct command list = {.op = {.number = OP_LIST, .key = key, .end = end}};
-    return account_may_run(pg(), &list, NULL, &missing);
+    return account_may_run(pg(), &list, nullptr, &missing);
 }
 
 static void compare_with_model(uint32_t readable)
@@ -142,7 +142,7 @@ static void compare_with_model(uint32_t readable)
 /* Returns the keys that may be read afterwards. */
 static uint32_t permit_at_random(uint64_t seed)
 {
-    uint32_t masks[2][BOUND_COUNT][BOUND_COUNT + 1] = {0};
+    uint32_t masks[2][BOUND_COUNT][BOUND_COUNT + 1] = {};
     uint32_t readable = 0;
     for (uint64_t step = 0; step < 6; step++) {
         uint64_t bits = digest_64(&step, sizeof step, seed);
@@ -181,7 +181,7 @@ static void writing_does_not_include_reading(void **state)
 {
     (void)state;
     const struct operation put = {.number = OP_PUT, .key = TEXT("w")};
-    struct missing_right missing = {0};
+    struct missing_right missing = {};
     permit(TEXT("x"), PERMISSION_WRITE, TEXT("w"), TEXT(""));
     const struct command reading[] = {
         {.op = {.number = OP_GET, .key = put.key}},
@@ -193,7 +193,7 @@ static void writing_does_not_include_reading(void **state)
         {.op = {.number = OP_ADD, .key = put.key}},
         {.op = {.number = OP_CLEAR, .key = put.key}}};
     for (size_t i = 0; i < sizeof reading / sizeof *reading; i++) {
-        assert_false(account_may_run(pg(), &reading[i], NULL, &missing));
+        assert_false(account_may_run(pg(), &reading[i], nullptr, &missing));
     }
     assert_int_equal(apply_as_pg((struct command){.op = put}), CS_CREATED);
 }
@@ -231,7 +231,7 @@ static void a_lease_needs_the_right_to_each_of_its_keys(void **state)
                 .op = {.number = OP_PUT, .key = view_of(key, 1), .lease = 1}}),
             CS_CREATED);
     }
-    struct cs_buffer packed = {0}; // its put is in a branch that does not run
+    struct cs_buffer packed = {}; // its put is in a branch that does not run
     const struct condition never = {.what = CONDITION_LEASE,
                                     .relation = RELATION_EQUAL,
                                     .key = TEXT("a"),
@@ -397,5 +397,5 @@ int main(void)
         TEST(enable_keeps_only_a_key_that_was_drawn_while_auth_was_off),
         TEST(members_that_differ_only_in_a_salt_are_equal),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

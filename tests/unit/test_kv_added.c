@@ -94,5 +94,5 @@ int main(void)
         cmocka_unit_test(the_suffix_must_fit_into_a_key),
         cmocka_unit_test(entries_of_the_first_level_are_refused_as_they_were),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

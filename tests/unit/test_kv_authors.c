@@ -28,9 +28,9 @@ static uint64_t time_ms;
 static enum cs_status apply(const char *name, struct command command)
 {
     const struct user *user = kv_user_by_name(kv, view_of_text(name));
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     struct response response;
-    command.user = user != NULL ? user->id : 0;
+    command.user = user != nullptr ? user->id : 0;
     command.is_root = strcmp(name, USER_ROOT_NAME) == 0;
     command_pack(&packed, &command);
     struct reader reader = reader_over(view_of_buffer(&packed), true);
@@ -52,7 +52,7 @@ static void add_user(const char *caller, const char *name)
                         .grant_count = 1,
                         .grants = {{view_of_text("k"), true}},
                         .may_delegate = strcmp(name, "pay") == 0};
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     (void)snprintf((char *)user.digests.hash, CREDENTIAL_BYTES, "hash of %s", name);
     (void)snprintf((char *)user.digests.key, CREDENTIAL_BYTES, "key of %s", name);
     user_pack(&value, &user);
@@ -97,7 +97,7 @@ static const struct author *author_of(const struct kv *state, const char *key)
     }
     const bool is_found = kv_next_deletion(state, view_of_text(key), &deletion) &&
                           view_is_text(deletion.key, key);
-    return is_found ? deletion.author : NULL;
+    return is_found ? deletion.author : nullptr;
 }
 
 static const char *load(struct cs_view records, struct kv **out_kv)
@@ -141,8 +141,8 @@ static void a_lease_keeps_its_share_in_a_snapshot(void **state)
     const struct command grant = {
         .op = {.number = OP_LEASE_GRANT, .lease = 7, .amount = 10}};
     const struct cs_view team = view_of_text("pay");
-    struct cs_buffer records = {0};
-    struct kv *loaded = NULL;
+    struct cs_buffer records = {};
+    struct kv *loaded = nullptr;
     assert_int_equal(apply("pay/ci", grant), CS_CREATED);
     assert_true(kv_team_bytes(kv, team) > LEASE_BYTES);
     kv_save_begin(kv, &records);
@@ -161,14 +161,14 @@ static void nothing_has_an_author_below_the_level(void **state)
     kv->level = LEVEL_AUTHORS - 1;
     assert_int_equal(change("web", OP_PUT, "k"), CS_CREATED);
     assert_null(author_of(kv, "k"));
-    assert_false(kv_team_after(kv, view_of(NULL, 0), &(struct kv_team){0}));
+    assert_false(kv_team_after(kv, view_of(nullptr, 0), &(struct kv_team){}));
 }
 
 static void a_changed_name_fails_the_save_and_the_load(void **state)
 {
     (void)state;
-    struct cs_buffer records = {0};
-    struct kv *loaded = NULL;
+    struct cs_buffer records = {};
+    struct kv *loaded = nullptr;
     assert_int_equal(change("root", OP_PUT, "k"), CS_CREATED);
     kv_save_begin(kv, &records);
     assert_int_equal(kv_save_next(kv, SIZE_MAX), KV_SAVE_DONE);
@@ -201,7 +201,7 @@ static const char *key_of(unsigned number)
 
 static void change_at_random(struct authors_run *run)
 {
-    static const uint8_t VALUE[VALUE_BYTES_MAX] = {0};
+    static const uint8_t VALUE[VALUE_BYTES_MAX] = {};
     static const size_t SIZES[] = {0, 5, 5, 100, 2000, VALUE_BYTES_MAX};
     const unsigned key = (unsigned)rand_r(&run->seed) % KEYS;
     const char *name = NAMES[rand_r(&run->seed) % USERS];
@@ -219,14 +219,15 @@ static void change_at_random(struct authors_run *run)
 
 static void check_state(const struct kv *state, const struct authors_run *run)
 {
-    struct kv_team team = {0};
+    struct kv_team team = {};
     struct kv_item item;
     uint64_t key_count = 0;
     uint64_t bytes = 0;
     for (unsigned key = 0; key < KEYS; key++) {
         const struct author *author = author_of(state, key_of(key));
-        assert_author(author, run->authors[key] != NULL ? run->authors[key] : "");
-        if (kv_get(state, view_of_text(key_of(key)), &item) == CS_OK && author == NULL) {
+        assert_author(author, run->authors[key] != nullptr ? run->authors[key] : "");
+        if (kv_get(state, view_of_text(key_of(key)), &item) == CS_OK &&
+            author == nullptr) {
             key_count++;
             bytes += items_count_bytes(1, item.key.bytes + item.value.bytes) +
                      (item.ttl_ms > 0 ? sizeof(struct expiry) : 0);
@@ -247,8 +248,8 @@ static void check_save(struct authors_run *run)
     const struct authors_run before = *run;
     const struct cs_digest digest = kv_digest(kv);
     const uint64_t bytes = kv_bytes(kv);
-    struct cs_buffer records = {0};
-    struct kv *loaded = NULL;
+    struct cs_buffer records = {};
+    struct kv *loaded = nullptr;
     enum kv_save_step step = KV_SAVE_MORE;
     kv_save_begin(kv, &records);
     while (step == KV_SAVE_MORE) {
@@ -270,8 +271,8 @@ static void check_history(void)
     const struct history *history = &kv->history;
     struct history_span span =
         history_span_between(history, history->first, history->end, SIZE_MAX);
-    struct cs_buffer packed = {0};
-    struct cs_buffer newest = {0};
+    struct cs_buffer packed = {};
+    struct cs_buffer newest = {};
     const struct cs_view name =
         author_name(history_read(history, history->end - 1).item.author);
     text_format(&newest, "%.*s%c", (int)name.bytes,
@@ -320,5 +321,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(authors_and_shares_follow_any_writes, set_up,
                                         tear_down),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

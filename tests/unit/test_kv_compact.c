@@ -84,7 +84,7 @@ static void apply_to_both(const struct command *command)
 static void apply_all(const struct operation *steps, uint32_t count, struct cs_view once)
 {
     const struct branch_size size = {.operation_count = count};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     branches_pack(&bytes,
                   &(struct branches){.count = 1, .sizes = &size, .operations = steps});
     apply_to_both(&(struct command){.op.number = OP_TXN,
@@ -116,9 +116,9 @@ static void assert_twins_are_equal(void)
 {
     for (size_t i = 0; i < 2; i++) {
         const struct kv *kv = twins[i].kv;
-        kv_walk_from(kv, view_of(NULL, 0), note_item, &twins[i].seen);
+        kv_walk_from(kv, view_of(nullptr, 0), note_item, &twins[i].seen);
         for (uint64_t id = 0; (id = kv_lease_after(kv, 0, id)) != 0;) {
-            kv_walk_lease(kv, id, view_of(NULL, 0), note_item, &twins[i].seen);
+            kv_walk_lease(kv, id, view_of(nullptr, 0), note_item, &twins[i].seen);
         }
         twins[i].seen += kv_digest(kv).low + kv_bytes(kv) + kv_next_deadline(kv);
     }
@@ -232,5 +232,5 @@ int main(void)
         TEST(saves_retries_and_expiry_do_not_notice_moves),
         TEST(writes_alone_reuse_the_memory_of_other_sizes),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -42,7 +42,7 @@ static int name_keys(void **state)
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the tree
 static int check_shape(const struct item *item, const struct item *parent)
 {
-    if (item == NULL) {
+    if (item == nullptr) {
         return 0;
     }
     assert_ptr_equal(item->links.parent, parent);
@@ -54,7 +54,7 @@ static int check_shape(const struct item *item, const struct item *parent)
 
 static void check_order(const struct items *items)
 {
-    struct item *item = items_find_from(items, view_of(NULL, 0));
+    struct item *item = items_find_from(items, view_of(nullptr, 0));
     struct item *unmarked = items_skip_marked(items, item);
     uint64_t rank = 0;
     for (uint32_t i = 0; i < KEYS; i++) {
@@ -71,7 +71,7 @@ static void check_order(const struct items *items)
             rank++;
         }
     }
-    assert_true(item == NULL && unmarked == NULL);
+    assert_true(item == nullptr && unmarked == nullptr);
 }
 
 /* A prefix, an endless range, or one with any end, also before its key. */
@@ -91,7 +91,7 @@ static void check_count(const struct items *items, uint64_t *chance)
 /* Mostly in order, like a snapshot that was saved under writes. */
 static void load(struct items *items, uint64_t *chance)
 {
-    struct item *last = NULL;
+    struct item *last = nullptr;
     memset(model, 0, sizeof model);
     for (uint32_t i = 0; i < KEYS; i++) {
         uint32_t number = draw_below(chance, 8) == 0 ? draw_below(chance, KEYS) : i;
@@ -132,7 +132,7 @@ static void counts_equal_those_of_a_walk(void **state)
         for (uint32_t step = 0; step < 3 * STEPS; step++) {
             change(&items, &chance, step / STEPS == 1 ? 90 : (uint32_t)seed * 4);
             if (step % 16 == 0) {
-                (void)check_shape(items.tree.root, NULL);
+                (void)check_shape(items.tree.root, nullptr);
                 check_order(&items);
                 check_count(&items, &chance);
             }
@@ -146,7 +146,7 @@ static struct list_page read_page(const struct kv *kv, struct listing listing)
     const struct page_query query = {.range.key = view_of_text("k"),
                                      .listing = listing,
                                      .bytes_max = LIMIT_LIST_BYTES};
-    struct cs_buffer items = {0};
+    struct cs_buffer items = {};
     struct list_page page;
     assert_true(page_read(kv, &query, UINT64_MAX, &items, &page));
     buffer_fini(&items);
@@ -187,7 +187,7 @@ static void the_last_keys_are_found_without_a_walk(void **state)
         .bytes_max = LIMIT_LIST_BYTES,
         .wants_last = true};
     struct kv *kv = kv_new();
-    struct cs_buffer items = {0};
+    struct cs_buffer items = {};
     struct response_item item;
     struct list_page page;
     kv_raise_level(kv, LEVEL_OWN);
@@ -209,5 +209,5 @@ int main(void)
         cmocka_unit_test(a_page_with_its_count_costs_its_own_length),
         cmocka_unit_test(the_last_keys_are_found_without_a_walk),
     };
-    return cmocka_run_group_tests(tests, name_keys, NULL);
+    return cmocka_run_group_tests(tests, name_keys, nullptr);
 }

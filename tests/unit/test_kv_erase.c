@@ -58,7 +58,7 @@ static enum scan_state scan(const char *prefix, struct listing listing)
     const struct page_query query = {.range.key = view_of_text(prefix),
                                      .listing = listing,
                                      .bytes_max = LIMIT_LIST_BYTES};
-    struct cs_buffer items = {0};
+    struct cs_buffer items = {};
     struct list_page page;
     struct page_scan *running = page_scan_new(kv, &query, 3, &items);
     const enum scan_state result = page_scan_continue(running, UINT32_MAX, &page);
@@ -125,7 +125,7 @@ static void a_long_history_is_erased_in_slices_but_at_once_for_readers(void **st
 static void a_saved_history_stays_erased(void **state)
 {
     (void)state;
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     const struct history *history = kv_history(kv);
     apply(OP_ERASE, "b", "");
     const struct history_span span =
@@ -323,5 +323,5 @@ int main(void)
         TEST(many_responses_are_erased_in_slices_during_a_save),
         TEST(defragment_erases_what_was_replaced_up_to_the_mark),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -70,7 +70,7 @@ static enum cs_status apply_all(const struct operation *operations, uint32_t cou
     const struct branches branches = {.count = 1,
                                       .sizes = &size,
                                       .operations = operations};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     branches_pack(&bytes, &branches);
     enum cs_status status = apply_to(
         kv, (struct command){.op.number = OP_TXN, .branches = view_of_buffer(&bytes)});
@@ -80,7 +80,7 @@ static enum cs_status apply_all(const struct operation *operations, uint32_t cou
 
 static struct kv_item item_of(const char *key)
 {
-    struct kv_item item = {0};
+    struct kv_item item = {};
     (void)kv_get(kv, view_of_text(key), &item);
     return item;
 }
@@ -107,7 +107,7 @@ static int start(void **state)
     (void)state;
     kv = kv_new();
     kv_raise_level(kv, LEVEL_ETCD);
-    kv_observe(kv, note_change, NULL);
+    kv_observe(kv, note_change, nullptr);
     now_ms = 1000;
     caller = 0;
     seen[0] = '\0';
@@ -222,7 +222,7 @@ static uint64_t add_user(const char *name, bool is_admin)
                         .is_admin = is_admin,
                         .grant_count = 2};
     user.grants[1] = (struct grant){user.name, true};
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     user.digests.hash[0] = user.digests.key[0] = (uint8_t)name[0];
     user_pack(&value, &user);
     expect((struct operation){.number = OP_TOKEN_ADD,
@@ -267,8 +267,8 @@ static void a_shared_lease_serves_those_who_may_write_its_keys(void **state)
     const uint64_t ann = add_user("ann", false);
     const uint64_t bob = add_user("bob", false);
     const struct operation renewal = op(OP_LEASE_RENEW, "", 1);
-    kv_import_lease(kv,
-                    &(struct kv_lease){1, KV_LEASE_SHARED, 500, now_ms + 500, 0, NULL});
+    kv_import_lease(
+        kv, &(struct kv_lease){1, KV_LEASE_SHARED, 500, now_ms + 500, 0, nullptr});
     caller = bob;
     expect(renewal, CS_OK);
     caller = ann;
@@ -309,7 +309,7 @@ static void a_full_lease_takes_no_key_and_ends_in_slices(void **state)
     const struct operation two[] = {op(OP_PUT, "x", 1), op(OP_PUT, "y", 1)};
     assert_int_equal(apply_all(two, 2), CS_TOO_MANY);
     expect(two[0], CS_CREATED);
-    kv_observe(kv, NULL, NULL);
+    kv_observe(kv, nullptr, nullptr);
     kv_mark_after(kv, 1000);
     kv_expire(kv, 1500);
     assert_true(kv_marked_count(kv) > LIMIT_OWNED_KEYS / 2);
@@ -359,7 +359,7 @@ static bool has_url(const char *node, const char *url)
 static void only_the_first_url_takes_a_revision(void **state)
 {
     (void)state;
-    char text[URL_BYTES_MAX + 2] = {0};
+    char text[URL_BYTES_MAX + 2] = {};
     expect(announcing("n1", ""), CS_OK);
     assert_int_equal(kv_revision(kv), 0);
     expect(announcing("n1", "http://a"), CS_OK);
@@ -383,7 +383,7 @@ static void only_the_first_url_takes_a_revision(void **state)
 /* NULL: the records are refused. */
 static struct kv *load(struct cs_view records)
 {
-    struct kv *loaded = NULL;
+    struct kv *loaded = nullptr;
     struct kv_load *loading = kv_load_begin();
     (void)kv_load_records(loading, records);
     (void)kv_load_end(&loading, &loaded);
@@ -418,13 +418,13 @@ static void sweep(struct kv *state)
 static void a_save_shows_its_start_and_the_pace_changes_nothing(void **state)
 {
     (void)state;
-    struct cs_buffer records = {0};
-    struct cs_digest at_start = {0};
+    struct cs_buffer records = {};
+    struct cs_digest at_start = {};
     struct kv *twin = kv_new();
     uint32_t saves = 0;
-    char key[2] = {0};
+    char key[2] = {};
     kv_raise_level(twin, LEVEL_ETCD);
-    kv_observe(kv, NULL, NULL);
+    kv_observe(kv, nullptr, nullptr);
     for (uint64_t i = 0; i < 3000; i++, now_ms++) {
         const struct command command = {.op = draw(digest_64(&i, sizeof i, 0), key)};
         if (!kv_is_saving(kv)) {
@@ -443,7 +443,7 @@ static void a_save_shows_its_start_and_the_pace_changes_nothing(void **state)
         assert_int_not_equal(step, KV_SAVE_DAMAGED);
         if (step == KV_SAVE_DONE) {
             struct kv *loaded = load(view_of_buffer(&records));
-            assert_true(loaded != NULL && is_digest(loaded, at_start));
+            assert_true(loaded != nullptr && is_digest(loaded, at_start));
             kv_destroy(&loaded);
             saves++;
         }
@@ -457,8 +457,8 @@ static void a_save_shows_its_start_and_the_pace_changes_nothing(void **state)
 static void a_load_refuses_each_damaged_missing_or_repeated_record(void **state)
 {
     (void)state;
-    struct cs_buffer records = {0};
-    struct cs_buffer copy = {0};
+    struct cs_buffer records = {};
+    struct cs_buffer copy = {};
     struct state_record record;
     uint32_t count = 0;
     expect(announcing("n1", "http://a"), CS_OK);
@@ -515,5 +515,5 @@ int main(void)
         TEST(a_save_shows_its_start_and_the_pace_changes_nothing),
         TEST(a_load_refuses_each_damaged_missing_or_repeated_record),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

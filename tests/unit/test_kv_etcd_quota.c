@@ -43,5 +43,5 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(small_keys_that_fit_in_etcd_fit_within_the_quota),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -35,10 +35,10 @@ static void set(struct hash_index *index, uint32_t number, bool is_present)
 {
     uint64_t bucket_count = index->bucket_count;
     struct item *old = items[number];
-    items[number] = is_present ? new_item(number) : NULL;
-    if (old != NULL && is_present) {
+    items[number] = is_present ? new_item(number) : nullptr;
+    if (old != nullptr && is_present) {
         hash_index_replace(index, old, items[number]);
-    } else if (old != NULL) {
+    } else if (old != nullptr) {
         hash_index_remove(index, old);
     } else if (is_present) {
         hash_index_add(index, items[number]);
@@ -134,5 +134,5 @@ int main(void)
         (void)snprintf(names[i], sizeof names[i], "%u", i);
         keys[i] = view_of_text(names[i]);
     }
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -79,7 +79,7 @@ static struct kv_item lasting_copy(struct kv_item item)
 {
     item.key = view_of_text(keys[index_of(item.key)]);
     item.value = value_of(item.value.bytes);
-    item.owner = item.owner.bytes == 0 ? view_of(NULL, 0)
+    item.owner = item.owner.bytes == 0 ? view_of(nullptr, 0)
                                        : view_of_text(keys[index_of(item.owner)]);
     return item;
 }
@@ -88,7 +88,7 @@ static void record_state(void)
 {
     for (size_t i = 0; i < KEYS; i++) {
         struct kv_item *item = &world.states[kv_revision(world.kv) % STATES][i];
-        *item = (struct kv_item){0};
+        *item = (struct kv_item){};
         (void)kv_get(world.kv, view_of_text(keys[i]), item);
         item->key = view_of_text(keys[i]);
         *item = lasting_copy(*item);
@@ -182,8 +182,8 @@ static struct page_query draw_query(void)
     if (chance(2)) {
         query.range.end = chance(3) ? view_of("", 1) : draw_key();
     }
-    query.listing.after = chance(3) ? draw_key() : view_of(NULL, 0);
-    query.listing.owner = chance(5) ? world.owners[1] : view_of(NULL, 0);
+    query.listing.after = chance(3) ? draw_key() : view_of(nullptr, 0);
+    query.listing.owner = chance(5) ? world.owners[1] : view_of(nullptr, 0);
     query.listing.limit = draw_below(&world.seed, chance(2) ? 5 : KEYS);
     query.listing.delimiter = chance(3) ? '/' : 0;
     query.listing.keys_only = chance(4);
@@ -213,8 +213,8 @@ static void expect(struct lister *lister, uint64_t revision)
     const struct page_query *query = &lister->query;
     const struct listing *listing = &query->listing;
     struct list_page *page = &lister->expected;
-    struct cs_view last = {0};
-    *page = (struct list_page){0};
+    struct cs_view last = {};
+    *page = (struct list_page){};
     lister->expected_items.bytes = 0;
     for (size_t i = 0; i < KEYS; i++) {
         const struct kv_item *item = &world.states[revision % STATES][i];
@@ -274,7 +274,7 @@ static void begin_scan(struct lister *lister)
 static void read_once(struct lister *lister)
 {
     struct list_page page;
-    const bool is_new = lister->scan == NULL;
+    const bool is_new = lister->scan == nullptr;
     if (is_new) {
         begin_scan(lister);
     }
@@ -342,7 +342,7 @@ static void run(uint64_t seed, uint64_t bytes, size_t b_bytes)
     kv_keep_history(world.kv, (struct history_limits){.bytes_max = bytes,
                                                       .bytes_min = bytes / 2,
                                                       .retention_ms = 1});
-    kv_observe(world.kv, check_change, NULL);
+    kv_observe(world.kv, check_change, nullptr);
     kv_apply(world.kv, &grant, CASES_RIG_NOW_MS, &response);
     assert_int_equal(response.result.status, CS_CREATED);
     record_state();
@@ -420,8 +420,8 @@ static void the_history_begins_anew_after_a_load_and_in_a_new_cluster(void **sta
 {
     (void)state;
     struct kv *kv = new_state(4096);
-    struct kv *loaded = NULL;
-    struct cs_buffer records = {0};
+    struct kv *loaded = nullptr;
+    struct cs_buffer records = {};
     assert_int_equal(APPLY(kv, OPERATION(PUT, "a")), CS_OK);
     assert_int_equal(history_oldest_readable(kv_history(kv)), 0);
     kv_save_begin(kv, &records);
@@ -447,7 +447,7 @@ static void a_large_owner_is_listed_in_slices_while_it_is_deleted(void **state)
         .listing = {.owner = view_of_text("o"), .limit = 2, .counts = true},
         .bytes_max = LIMIT_LIST_BYTES};
     struct kv *kv = new_state(4096);
-    struct cs_buffer items = {0};
+    struct cs_buffer items = {};
     struct response_item item;
     struct list_page page;
     assert_int_equal(APPLY(kv, OPERATION(PUT, "a"), OPERATION(PUT, "o")), CS_OK);
@@ -477,5 +477,5 @@ int main(void)
         cmocka_unit_test(the_history_begins_anew_after_a_load_and_in_a_new_cluster),
         cmocka_unit_test(a_large_owner_is_listed_in_slices_while_it_is_deleted),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -33,7 +33,7 @@ static void a_caller_that_leaves_time_gets_a_prepared_page(void **state)
         uint32_t before = made_count;
         assert_int_equal(munmap(huge_take_page(), HUGE_PAGE_BYTES), 0);
         prepared_count += made_count == before;
-        (void)poll(NULL, 0, 5);
+        (void)poll(nullptr, 0, 5);
     }
     assert_int_equal(prepared_count, PAGES);
 }
@@ -46,7 +46,7 @@ static void *take_pages(void *context)
         pages[i] = huge_take_page();
         pages[i][0]++;
     }
-    return NULL;
+    return nullptr;
 }
 
 static void each_page_is_aligned_zeros_and_has_one_owner(void **state)
@@ -55,11 +55,11 @@ static void each_page_is_aligned_zeros_and_has_one_owner(void **state)
     pthread_t threads[THREADS];
     uint8_t *pages[THREADS][PAGES];
     for (int i = 0; i < THREADS; i++) {
-        assert_int_equal(pthread_create(&threads[i], NULL, take_pages, (void *)pages[i]),
-                         0);
+        assert_int_equal(
+            pthread_create(&threads[i], nullptr, take_pages, (void *)pages[i]), 0);
     }
     for (int i = 0; i < THREADS; i++) {
-        assert_int_equal(pthread_join(threads[i], NULL), 0);
+        assert_int_equal(pthread_join(threads[i], nullptr), 0);
     }
     for (int i = 0; i < THREADS * PAGES; i++) {
         uint8_t *page = pages[i / PAGES][i % PAGES];
@@ -76,5 +76,5 @@ int main(void)
         cmocka_unit_test(a_caller_that_leaves_time_gets_a_prepared_page),
         cmocka_unit_test(each_page_is_aligned_zeros_and_has_one_owner),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

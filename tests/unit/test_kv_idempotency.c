@@ -83,7 +83,7 @@ static struct cs_view slot_key(uint64_t client, uint16_t slot, uint64_t number)
 
 static struct response apply(struct kv *kv, struct command command)
 {
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     struct response response;
     command_pack(&bytes, &command);
     struct reader reader = reader_over(view_of_buffer(&bytes), true);
@@ -143,8 +143,8 @@ static void at_the_first_level_a_slot_key_is_a_key_like_any(void **state)
 
 static struct kv *copy_state(struct kv *kv)
 {
-    struct cs_buffer records = {0};
-    struct kv *copy = NULL;
+    struct cs_buffer records = {};
+    struct kv *copy = nullptr;
     kv_save_begin(kv, &records);
     assert_int_equal(kv_save_next(kv, SIZE_MAX), KV_SAVE_DONE);
     struct kv_load *load = kv_load_begin();
@@ -239,7 +239,8 @@ static const struct nodes_answer *ask(struct nodes *nodes, struct command comman
 
 static bool names_the_table(const struct nodes_answer *answer)
 {
-    return strstr((const char *)answer->value.data, "table of idempotency keys") != NULL;
+    return strstr((const char *)answer->value.data, "table of idempotency keys") !=
+           nullptr;
 }
 
 static void a_table_that_users_have_filled_says_so_and_serves_libconsens(void **state)

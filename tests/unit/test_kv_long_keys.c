@@ -19,7 +19,7 @@ static struct cs_buffer packed;
 /* Of the first steps. It is valid until the next call. */
 static struct command txn_of(const struct condition *condition, uint32_t step_count)
 {
-    const struct branch_size size = {condition != NULL ? 1 : 0, step_count};
+    const struct branch_size size = {condition != nullptr ? 1 : 0, step_count};
     const struct branches branches = {.count = 1,
                                       .sizes = &size,
                                       .conditions = condition,
@@ -39,7 +39,7 @@ static struct response apply(struct kv *kv, struct command command)
 /* Replaces the state by one loaded from its records. */
 static void reload(struct kv **kv)
 {
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     kv_save_begin(*kv, &records);
     assert_int_equal(kv_save_next(*kv, SIZE_MAX), KV_SAVE_DONE);
     kv_destroy(kv);
@@ -63,7 +63,7 @@ static void a_stored_response_keeps_all_long_names_and_fits_a_record(void **stat
         steps[i] = (struct operation){.number = i < ADDS ? OP_ADD : OP_GET};
         steps[i].key = i < ADDS ? view_of(ZEROS, PREFIX_BYTES) : put.key;
     }
-    struct command txn = txn_of(NULL, LIMIT_CASE_PARTS);
+    struct command txn = txn_of(nullptr, LIMIT_CASE_PARTS);
     txn.once = view_of_text("once");
     assert_int_equal(apply(kv, txn).result.status, CS_OK);
     reload(&kv);
@@ -99,8 +99,8 @@ static void a_list_in_a_txn_counts_the_bytes_of_long_keys_as_visits(void **state
         steps[i] = (struct operation){.number = OP_LIST,
                                       .listing = {.owner = owner, .limit = 1}};
     }
-    assert_int_equal(apply(kv, txn_of(NULL, LISTS)).trace.cause, REASON_NONE);
-    assert_int_equal(apply(kv, txn_of(NULL, LISTS + 1)).trace.cause,
+    assert_int_equal(apply(kv, txn_of(nullptr, LISTS)).trace.cause, REASON_NONE);
+    assert_int_equal(apply(kv, txn_of(nullptr, LISTS + 1)).trace.cause,
                      REASON_VISITS_TOO_MANY);
     kv_destroy(&kv);
 }
@@ -111,7 +111,7 @@ int main(void)
         cmocka_unit_test(a_stored_response_keeps_all_long_names_and_fits_a_record),
         cmocka_unit_test(a_list_in_a_txn_counts_the_bytes_of_long_keys_as_visits),
     };
-    int failed_count = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed_count = cmocka_run_group_tests(tests, nullptr, nullptr);
     buffer_fini(&packed);
     return failed_count;
 }

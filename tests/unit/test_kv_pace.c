@@ -43,13 +43,13 @@ static uint64_t look_at(const struct kv *kv)
 {
     uint64_t sum = kv_revision(kv) * KEYS + kv_item_count(kv);
     struct kv_item item;
-    kv_walk_from(kv, view_of(NULL, 0), add_item, &sum);
+    kv_walk_from(kv, view_of(nullptr, 0), add_item, &sum);
     for (uint64_t i = 0; i < KEYS; i++) {
         const struct condition few = {.what = CONDITION_COUNT,
                                       .relation = RELATION_LESS,
                                       .number = i};
         const struct branch_size size = {.condition_count = 1};
-        struct cs_buffer bytes = {0};
+        struct cs_buffer bytes = {};
         struct kv_obstacle obstacle;
         branches_pack(&bytes,
                       &(struct branches){.count = 1, .sizes = &size, .conditions = &few});
@@ -82,7 +82,7 @@ static struct operation draw_operation(uint64_t *seed, uint64_t now_ms)
         operation.ttl_ms = draw(seed) % 3 == 0 ? ttl_ms : 0;
         operation.owner = kind % 2 == 0 && operation.key.data[0] != '0'
                               ? key_of(draw(seed) % 3)
-                              : view_of(NULL, 0);
+                              : view_of(nullptr, 0);
     }
     return operation;
 }
@@ -105,7 +105,7 @@ static void save_some(struct twins *twins)
     assert_int_not_equal(step, KV_SAVE_DAMAGED);
     if (step == KV_SAVE_DONE) {
         struct kv_load *load = kv_load_begin();
-        struct kv *loaded = NULL;
+        struct kv *loaded = nullptr;
         assert_null(kv_load_records(load, view_of_buffer(&twins->records)));
         assert_null(kv_load_end(&load, &loaded));
         kv_destroy(&loaded);
@@ -185,10 +185,10 @@ static uint32_t apply_guarded(struct kv *kv,
                               uint64_t work,
                               struct response *out_response)
 {
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     branches_pack(&bytes, &(struct branches){.count = 1,
                                              .sizes = &size,
-                                             .guards = &(struct guard){0},
+                                             .guards = &(struct guard){},
                                              .conditions = conditions,
                                              .operations = operations});
     const struct command txn = {.op.number = OP_TXN, .branches = view_of_buffer(&bytes)};
@@ -222,8 +222,8 @@ static void pauses_change_neither_the_state_nor_the_response(void **state)
             }
         }
         assert_int_equal(
-            apply_guarded(twins.eager, size, NULL, steps, UINT32_MAX, &eager), 0);
-        twins.slice_count += apply_guarded(twins.paced, size, NULL, steps,
+            apply_guarded(twins.eager, size, nullptr, steps, UINT32_MAX, &eager), 0);
+        twins.slice_count += apply_guarded(twins.paced, size, nullptr, steps,
                                            1 + draw(&seed) % SLICE_WORK, &paced);
         assert_int_equal(paced.result.status, eager.result.status);
         assert_int_equal(paced.revision, eager.revision);
@@ -288,15 +288,15 @@ static void a_large_lease_ends_in_one_revision_over_many_turns(void **state)
 {
     (void)state;
     struct kv *kv = new_large_lease();
-    struct cs_buffer records = {0};
-    struct kv *loaded = NULL;
+    struct cs_buffer records = {};
+    struct kv *loaded = nullptr;
     uint64_t revision = kv_revision(kv);
     struct cs_digest before = kv_digest(kv);
     kv_save_begin(kv, &records);
     kv_mark_after(kv, WORK_OF_TURN);
     kv_expire(kv, CASES_RIG_NOW_MS + 500);
     assert_false(kv_is_readable(kv) || kv_marked_count(kv) > 0);
-    assert_true(go_on(kv, NULL, WORK_OF_TURN) > 10);
+    assert_true(go_on(kv, nullptr, WORK_OF_TURN) > 10);
     assert_true(kv_is_complete(kv));
     assert_int_equal(kv_revision(kv), revision + 1);
     assert_int_equal(kv_bytes(kv), 0);
@@ -352,8 +352,8 @@ static void large_values_are_saved_before_one_txn(void **state)
         assert_int_equal(APPLY(kv, put), CS_OK);
     }
     const struct branch_size size = {.operation_count = COUNT};
-    struct cs_buffer bytes = {0};
-    struct cs_buffer records = {0};
+    struct cs_buffer bytes = {};
+    struct cs_buffer records = {};
     branches_pack(&bytes,
                   &(struct branches){.count = 1, .sizes = &size, .operations = puts});
     const struct command txn = {.op.number = OP_TXN, .branches = view_of_buffer(&bytes)};
@@ -404,5 +404,5 @@ int main(void)
         cmocka_unit_test(large_values_are_saved_before_one_txn),
         cmocka_unit_test(incr_reads_no_megabyte_of_zeros),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -41,7 +41,7 @@ static struct command command_of(const char *text)
     static struct branches_storage storage;
     char json[1024];
     char reason[IN_JSON_REASON_BYTES + TXN_REASON_BYTES];
-    struct cs_buffer sent = {0};
+    struct cs_buffer sent = {};
     struct branches branches;
     assert_true(strlen(text) < sizeof json);
     for (size_t i = 0; i <= strlen(text); i++) {
@@ -67,8 +67,8 @@ static void show_result(const struct key_result *result)
 {
     struct response_item item;
     char count[24];
-    show(shown.bytes > 0 ? "; " : "", view_of(NULL, 0));
-    show(status_word(result->status), view_of(NULL, 0));
+    show(shown.bytes > 0 ? "; " : "", view_of(nullptr, 0));
+    show(status_word(result->status), view_of(nullptr, 0));
     show(result->has_value ? "=" : "", result->value);
     for (struct cs_view rest = result->items; response_item_take(&rest, &item);) {
         show(" ", item.key);
@@ -308,5 +308,5 @@ int main(void)
         TEST(previous_values_keep_their_old_limit_below_the_level),
     };
     memset(large, 'x', sizeof large);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

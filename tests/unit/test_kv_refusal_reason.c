@@ -21,7 +21,7 @@ static const struct {
     const char *json;
     struct txn_trace course;
 } ROWS[] = {
-    {"{'if':[['exists','none']]}", {0}},
+    {"{'if':[['exists','none']]}", {}},
     {"{'if':[['exists','host']],'else':[]}", {.branch = 1}},
     {"{'if':[['exists','none']],'else':[]}", {.branch = 2}},
     {"{'if':[['exists','none']],'else':{'if':[['absent','host']],'else':[]}}",
@@ -59,7 +59,7 @@ static void play_rows(uint32_t level, bool is_stored)
         struct response again = txn_rig_apply(kv, ROWS[i].json, "once");
         assert_true(again.is_replay);
         assert_int_equal(again.result.status, first.result.status);
-        assert_course(again.trace, is_stored ? ROWS[i].course : (struct txn_trace){0});
+        assert_course(again.trace, is_stored ? ROWS[i].course : (struct txn_trace){});
         kv_destroy(&kv);
     }
 }
@@ -82,7 +82,7 @@ static void a_saved_answer_keeps_its_course(void **state)
     const char *json = "{'if':[['exists','k']],'else':[['put','k','',{'owner':'none'}]]}";
     struct kv *saved = txn_rig_new(LEVEL_STORED_COURSE);
     struct kv *loaded = txn_rig_new(LEVEL_STORED_COURSE);
-    struct cs_buffer record = {0};
+    struct cs_buffer record = {};
     (void)txn_rig_apply(saved, json, "once");
     idempotency_save_begin(&saved->idempotency, &record);
     assert_true(idempotency_save_next(&saved->idempotency));
@@ -121,5 +121,5 @@ int main(void)
         cmocka_unit_test(a_saved_answer_keeps_its_course),
         cmocka_unit_test(large_previous_values_are_named_as_the_cause),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -202,10 +202,10 @@ static size_t value_bytes[CHANGES];
 
 static void note_sizes(void *context, const struct kv_change *change)
 {
-    char digits[KEY_BYTES] = {0};
+    char digits[KEY_BYTES] = {};
     (void)context;
     memcpy(digits, change->item.key.data + 2, KEY_BYTES - 2);
-    size_t *bytes = &value_bytes[strtoul(digits, NULL, 10)];
+    size_t *bytes = &value_bytes[strtoul(digits, nullptr, 10)];
     sizes[change->position] =
         (struct sizes){change->revision, 60 + 16 + change->item.value.bytes, *bytes};
     *bytes = change->item.value.bytes;
@@ -243,7 +243,7 @@ static void no_mix_of_changes_is_held_for_less_than_in_fixed_rings(void **state)
                   ? (struct history_limits){.bytes_max = RINGS_BYTES}
                   : (struct history_limits){(uint64_t)64 * MIB, RINGS_BYTES, 1, 0});
         memset(value_bytes, 0, sizeof value_bytes);
-        kv_observe(kv, note_sizes, NULL);
+        kv_observe(kv, note_sizes, nullptr);
         for (uint32_t i = 0; i < CHANGES; i++, now_ms++) {
             if (i % 2000 == 0) {
                 bytes = SIZES[draw_below(&seed, 4)];
@@ -279,7 +279,7 @@ static uint64_t read_page(uint32_t index)
         .range = {view_of(from, KEY_BYTES), view_of_text("k0")},
         .listing = {.limit = PAGE_KEYS, .counts = true},
         .bytes_max = LIMIT_LIST_BYTES};
-    struct cs_buffer items = {0};
+    struct cs_buffer items = {};
     struct page_scan *scan = page_scan_new(kv, &query, OLD_KEYS, &items);
     struct list_page page;
     uint64_t work = 0;
@@ -344,5 +344,5 @@ int main(void)
         cmocka_unit_test(no_mix_of_changes_is_held_for_less_than_in_fixed_rings),
         cmocka_unit_test(a_page_of_the_past_costs_its_own_length),
     };
-    return cmocka_run_group_tests(tests, NULL, stop);
+    return cmocka_run_group_tests(tests, nullptr, stop);
 }

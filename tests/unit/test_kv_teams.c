@@ -39,7 +39,7 @@ static enum cs_status apply(uint64_t user, struct command command)
     command_pack(&packed, &command);
     struct reader reader = reader_over(view_of_buffer(&packed), true);
     assert_true(command_unpack(&reader, &command));
-    if (twin != NULL) {
+    if (twin != nullptr) {
         kv_apply(twin, &command, now_ms, &response);
     }
     kv_apply(kv, &command, now_ms, &response);
@@ -50,7 +50,7 @@ static void pass_time(uint64_t ms)
 {
     now_ms += ms;
     kv_expire(kv, now_ms);
-    if (twin != NULL) {
+    if (twin != nullptr) {
         kv_expire(twin, now_ms);
     }
 }
@@ -66,7 +66,7 @@ static void log_capacity(uint64_t state_bytes_max)
 
 static uint64_t add(const char *name)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     struct user user = {.name = view_of_text(name), .grant_count = 1};
     user.may_delegate = strcmp(name, "pay") == 0;
     user.grants[0] = (struct grant){view_of_text(""), true};
@@ -115,7 +115,7 @@ static enum cs_status put_under(uint64_t user, struct cs_view key)
 /* The key is as long as a UUID. */
 static enum cs_status put(uint64_t user, uint64_t number)
 {
-    uint8_t key[UUID_BYTES] = {0};
+    uint8_t key[UUID_BYTES] = {};
     for (size_t i = 0; i < sizeof number; i++) {
         key[UUID_BYTES - 1 - i] = (uint8_t)(number >> 8 * i);
     }
@@ -134,7 +134,7 @@ static uint64_t fill(uint64_t user)
 
 static struct kv *load(struct cs_buffer *records)
 {
-    struct kv *copy = NULL;
+    struct kv *copy = nullptr;
     struct kv_load *loading = kv_load_begin();
     assert_null(kv_load_records(loading, view_of_buffer(records)));
     assert_null(kv_load_end(&loading, &copy));
@@ -144,7 +144,7 @@ static struct kv *load(struct cs_buffer *records)
 
 static void restart(void)
 {
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     kv_save_begin(kv, &records);
     assert_int_equal(kv_save_next(kv, SIZE_MAX), KV_SAVE_DONE);
     kv_destroy(&kv);
@@ -182,7 +182,7 @@ static void the_responses_of_a_removed_child_still_count_for_its_team(void **sta
 static void two_busy_teams_end_up_with_equal_parts(void **state)
 {
     (void)state;
-    uint64_t counts[2] = {0};
+    uint64_t counts[2] = {};
     response_limit_apply(kv, CAPACITY_BYTES);
     for (uint64_t second = 0; second < 3000; second++) {
         pass_time(1000);
@@ -204,8 +204,8 @@ neither_keys_nor_responses_of_one_team_take_the_last_of_the_store(void **state)
     enum { STORE_BYTES = 8 * 1024 * 1024 };
     static const uint8_t VALUE[1000];
     for (uint64_t before = 0; before <= 12000; before += 6000) { // responses come first
-        (void)stop(NULL);
-        (void)start(NULL);
+        (void)stop(nullptr);
+        (void)start(nullptr);
         uint64_t number = 0;
         for (; number < before; number++) {
             log_capacity(STORE_BYTES);
@@ -270,7 +270,7 @@ static void a_budget_of_4_gib_sustains_10000_keys_a_second(void **state)
     assert_false(response_limit_survey(kv).is_nearly_full);
     assert_true(kv_footprint_bytes(kv) < budget_bytes / 6);
     // No turn copies or removes all of them.
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     kv_save_begin(kv, &records);
     assert_true(kv->idempotency.save.out->bytes + records.bytes < 8192);
     kv_save_abandon(kv);
@@ -326,7 +326,7 @@ static void put_and_compare(void)
 static void run_slot(void)
 {
     static uint64_t calls;
-    const uint64_t client[2] = {0};
+    const uint64_t client[2] = {};
     pass_time((uint64_t)rand_r(&seed) % 2000);
     put_and_compare();
     const struct slot_key key =
@@ -340,15 +340,15 @@ static void a_snapshot_in_slices_continues_like_its_source(void **state)
     (void)state;
     response_limit_apply(kv, MODEL_CAPACITY_BYTES);
     for (int round = 0; round < 40; round++) {
-        struct cs_buffer records = {0};
+        struct cs_buffer records = {};
         const bool is_abandoned = round % 4 == 3;
         const size_t slice_bytes = (size_t)1 << round % 10;
         kv_save_begin(kv, &records);
         // The twin is saved at once, and then goes through the same slots as the source.
-        struct cs_buffer whole = {0};
+        struct cs_buffer whole = {};
         struct kv *source = kv;
         enum kv_save_step step = KV_SAVE_MORE;
-        if (twin != NULL) {
+        if (twin != nullptr) {
             kv_save_begin(twin, &whole);
             assert_int_equal(kv_save_next(twin, SIZE_MAX), KV_SAVE_DONE);
         }
@@ -359,7 +359,7 @@ static void a_snapshot_in_slices_continues_like_its_source(void **state)
         }
         assert_int_not_equal(step, KV_SAVE_DAMAGED);
         kv_save_abandon(kv);
-        if (twin != NULL && step == KV_SAVE_DONE) {
+        if (twin != nullptr && step == KV_SAVE_DONE) {
             struct kv *copy = load(&records);
             kv_save_begin(copy, &records); // the same entries in the same order
             assert_int_equal(kv_save_next(copy, SIZE_MAX), KV_SAVE_DONE);
@@ -368,7 +368,7 @@ static void a_snapshot_in_slices_continues_like_its_source(void **state)
             kv_destroy(&copy);
         }
         records.bytes = 0;
-        if (twin != NULL) {
+        if (twin != nullptr) {
             const struct cs_digest digests[] = {kv_digest(kv), kv_digest(twin)};
             assert_memory_equal(&digests[0], &digests[1], sizeof *digests);
             kv_destroy(&twin);
@@ -428,5 +428,5 @@ int main(void)
         TEST(a_snapshot_in_slices_continues_like_its_source),
         TEST(children_evict_neither_another_team_nor_their_quiet_parent),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

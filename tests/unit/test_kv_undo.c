@@ -53,7 +53,7 @@ static enum cs_status apply(struct operation operation)
 {
     const struct branch_size size = {.operation_count = 1};
     struct command command = {.op = operation};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     struct response response;
     if (op_is_step(operation.number)) {
         branches_pack(
@@ -98,7 +98,7 @@ static void fill(const char *prefix, uint32_t count, const char *owner)
 /* All zero if it is missing. */
 static struct kv_item item_of(const char *key)
 {
-    struct kv_item item = {0};
+    struct kv_item item = {};
     (void)kv_get(kv, view_of_text(key), &item);
     return item;
 }
@@ -106,9 +106,9 @@ static struct kv_item item_of(const char *key)
 static enum cs_status write_page(const struct undo_page *page)
 {
     static struct branches_storage storage;
-    struct cs_buffer parts[4] = {0};
+    struct cs_buffer parts[4] = {};
     struct branches branches;
-    struct response response = {0};
+    struct response response = {};
     char reason[TXN_REASON_BYTES];
     const uint32_t count = undo_page_to_txn(page, &parts[0], &parts[1]);
     txn_pack(&parts[2],
@@ -161,8 +161,8 @@ static void describe(const struct undo_page *page)
 /* Goes through all pages, as a client does. */
 static const char *run(struct undo_query query)
 {
-    struct cs_buffer bytes = {0};
-    struct cs_buffer after = {0};
+    struct cs_buffer bytes = {};
+    struct cs_buffer after = {};
     seen.text.bytes = seen.work = seen.call_work_max = seen.txn_count = 0;
     query.as_of = query.as_of != 0 ? query.as_of : kv_revision(kv);
     query.until = query.until != 0 ? query.until : kv_revision(kv);
@@ -375,7 +375,7 @@ static void an_owner_is_deleted_only_with_keys_that_go_anyway(void **state)
 static void a_key_that_becomes_an_owner_outdates_the_page(void **state)
 {
     (void)state;
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     const uint64_t wrong = commit("['put', 'a', '']");
     const struct undo_page page =
         plan(&(struct undo_query){.until = wrong, .as_of = wrong, .is_confirmed = true},
@@ -444,7 +444,7 @@ static void a_backup_follows_the_same_rules(void **state)
         {.key = view_of_text("z"), .ttl_ms = 900, .ttl_left_ms = 500},
         {.key = view_of_text("b"), .ttl_ms = 900, .ttl_left_ms = 100},
         {.key = view_of_text("c"), .value = view_of_text("same")}};
-    struct cs_buffer changes = {0};
+    struct cs_buffer changes = {};
     for (size_t i = 0; i < sizeof items / sizeof items[0]; i++) {
         undo_change_pack(&changes, &(struct undo_change){.write = items[i]});
     }
@@ -473,7 +473,7 @@ static bool add_to_digest(void *digest, const struct kv_item *item)
 static uint64_t digest_keys(void)
 {
     uint64_t digest = 0;
-    kv_walk_from(kv, view_of(NULL, 0), add_to_digest, &digest);
+    kv_walk_from(kv, view_of(nullptr, 0), add_to_digest, &digest);
     return digest;
 }
 
@@ -514,11 +514,11 @@ static void a_rollback_restores_any_state(void **state)
 
 static uint64_t count_work_beside(uint32_t key_count)
 {
-    (void)start(NULL);
-    fill("a/", key_count / 2, NULL);
-    fill("m/", 700, NULL);
+    (void)start(nullptr);
+    fill("a/", key_count / 2, nullptr);
+    fill("m/", 700, nullptr);
     const uint64_t deletion = clear("m/");
-    fill("z/", key_count / 2, NULL);
+    fill("z/", key_count / 2, nullptr);
     (void)undo(deletion);
     assert_int_equal(kv_item_count(kv), key_count + 700);
     assert_int_equal(seen.txn_count, 1);
@@ -536,7 +536,7 @@ static void the_work_does_not_depend_on_other_keys(void **state)
 static void a_large_undo_takes_little_work_at_a_time(void **state)
 {
     (void)state;
-    fill("k", 100000, NULL);
+    fill("k", 100000, nullptr);
     (void)undo(clear("k"));
     assert_int_equal(kv_item_count(kv), 100000);
     assert_in_range(seen.call_work_max, 1, 4 * WORK_OF_TURN);
@@ -567,5 +567,5 @@ int main(void)
         TEST(the_work_does_not_depend_on_other_keys),
         TEST(a_large_undo_takes_little_work_at_a_time),
     };
-    return cmocka_run_group_tests(tests, NULL, stop);
+    return cmocka_run_group_tests(tests, nullptr, stop);
 }

@@ -26,7 +26,7 @@ static uint64_t bob;
 /* Applies the command as the log stores it. */
 static enum cs_status apply(uint64_t user, struct command command)
 {
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     command.user = user;
     command_pack(&packed, &command);
     struct reader reader = reader_over(view_of_buffer(&packed), true);
@@ -121,7 +121,7 @@ static void a_user_is_found_in_four_ways_until_it_is_removed(void **state)
     assert_ptr_equal(kv_user_by_key(kv, given.digests.key), user);
     assert_null(kv_user_by_hash(kv, given.digests.key));
     assert_null(kv_user_by_key(kv, given.digests.hash));
-    assert_ptr_equal(kv_user_after(kv, view_of(NULL, 0)), user);
+    assert_ptr_equal(kv_user_after(kv, view_of(nullptr, 0)), user);
     assert_int_equal(kv_user_after(kv, given.name)->id, bob);
     assert_null(kv_user_after(kv, view_of_text("bob")));
 
@@ -216,11 +216,11 @@ static void the_number_of_users_is_limited(void **state)
 
 static bool is_replaceable(struct user user)
 {
-    struct error message = {0};
+    struct error message = {};
     const struct command command = adding(user);
     assert_int_equal(apply(0, command), CS_PRECONDITION);
     new_users_explain(kv, &command.op, &response, &message);
-    return strstr(message.text, USER_REPLACEABLE) != NULL;
+    return strstr(message.text, USER_REPLACEABLE) != nullptr;
 }
 
 static void the_prefixes_of_all_users_are_limited(void **state)
@@ -392,7 +392,7 @@ static void a_slot_key_neither_outdates_nor_evicts_that_of_another_user(void **s
 
 static struct cs_buffer save(void)
 {
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     kv_save_begin(kv, &records);
     assert_int_equal(kv_save_next(kv, SIZE_MAX), KV_SAVE_DONE);
     return records;
@@ -402,9 +402,9 @@ static struct cs_buffer save(void)
 static bool load(struct cs_view records)
 {
     struct kv_load *loading = kv_load_begin();
-    struct kv *loaded = NULL;
+    struct kv *loaded = nullptr;
     (void)kv_load_records(loading, records);
-    if (kv_load_end(&loading, &loaded) != NULL) {
+    if (kv_load_end(&loading, &loaded) != nullptr) {
         return false;
     }
     kv_destroy(&kv);
@@ -415,7 +415,7 @@ static bool load(struct cs_view records)
 static void a_save_has_the_users_of_its_start_with_their_sessions_and_keys(void **state)
 {
     (void)state;
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     const struct command in_session = numbered(putting("a"), open_session(ann), 1);
     const struct command with_key = once(putting("b"), view_of_text("1"));
     assert_int_equal(apply(ann, in_session), CS_CREATED);
@@ -449,7 +449,7 @@ static void every_changed_bit_and_every_missing_record_is_refused(void **state)
     for (size_t at = 0;
          state_record_take(&rest, &record) && record.type != KV_RECORD_TXNS;
          at = records.bytes - rest.bytes) {
-        struct cs_buffer others = {0};
+        struct cs_buffer others = {};
         buffer_append(&others, records.data, at);
         buffer_append(&others, rest.data, rest.bytes);
         assert_false(load(view_of_buffer(&others)));
@@ -470,7 +470,7 @@ static bool load_forged(const char *name, const char *secret, uint64_t id)
 {
     const struct command command = adding(user_of(secret));
     const uint64_t words[] = {KV_LATER_USER, id, strlen(name)};
-    struct cs_buffer record = {0};
+    struct cs_buffer record = {};
     kv_record_put_mixed(&record, KV_RECORD_LATER, words, 3, view_of_text(name));
     buffer_append(&record, command.op.value.data, command.op.value.bytes);
     bool is_loaded =
@@ -496,7 +496,7 @@ static void a_loaded_user_is_unique_and_has_an_assigned_id(void **state)
 static void a_damaged_user_in_memory_spoils_the_save(void **state)
 {
     (void)state;
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     kv->users.sum.low++;
     kv_save_begin(kv, &records);
     assert_int_equal(kv_save_next(kv, SIZE_MAX), KV_SAVE_DAMAGED);
@@ -507,7 +507,7 @@ static void a_restore_keeps_the_users_and_skips_the_later_ids(void **state)
 {
     (void)state;
     struct cs_buffer backup = save();
-    struct snapshot_head head = {0};
+    struct snapshot_head head = {};
     uint64_t later = add("eve");
     assert_true(load(view_of_buffer(&backup)));
     beginning_prepare(kv, &head, "", (struct origin_loss){.jump = ORIGIN_JUMP_BY_CLOCK});
@@ -625,5 +625,5 @@ int main(void)
         TEST(only_the_same_token_and_rights_confirm_by_declaration),
         TEST(a_removed_token_is_not_confirmed),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -76,8 +76,8 @@ static void check_keys(const struct write_set *written,
                 (i < before && writes(&steps[i], key) && steps[i].number != OP_TOUCH);
         }
         const struct operation *found = write_set_find(written, key);
-        assert_int_equal(found != NULL && writes(found, key), is_written);
-        assert_int_equal(found != NULL, is_written);
+        assert_int_equal(found != nullptr && writes(found, key), is_written);
+        assert_int_equal(found != nullptr, is_written);
         assert_int_equal(write_set_is_before(written, &steps[before], key, &cursor),
                          is_changed_before);
     }
@@ -114,5 +114,5 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_deletions_may_overlap_and_each_key_finds_its_write),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

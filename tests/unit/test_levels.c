@@ -77,11 +77,11 @@ static uint32_t level_in(uint32_t seat, cs_slot slot)
 static uint32_t lower_the_level(void)
 {
     for (uint32_t seat = 0; seat < NODES; seat++) {
-        if (nodes->node[seat].replica != NULL) {
+        if (nodes->node[seat].replica != nullptr) {
             nodes->node[seat].replica->kv->level = LEVEL_USERS;
         }
     }
-    CHECK(nodes->node[0].replica != NULL);
+    CHECK(nodes->node[0].replica != nullptr);
     return nodes->node[0].replica->view.leader_index;
 }
 
@@ -114,7 +114,7 @@ static void a_quorum_is_enough_for_the_base_level(void **state)
     struct replica *replica = nodes->node[leader].replica;
     replica->core->peers[EARLIER].asked_round = 0; // unheard since this node's start
     cs_slot next = replica->view.length + 1;
-    assert_int_equal(status_of(put(leader, (struct operation){0})), CS_CREATED);
+    assert_int_equal(status_of(put(leader, (struct operation){})), CS_CREATED);
     assert_int_equal(level_in(leader, next), LEVEL_BASE);
     assert_int_equal(kv_level(replica->kv), LEVEL_BASE);
 }
@@ -128,7 +128,7 @@ static void no_write_waits_until_the_level_is_decided(void **state)
     uint32_t leader = lower_the_level();
     cs_slot before = nodes->node[leader].replica->view.length;
     for (uint32_t i = 0; i < NODES; i++) {
-        (void)put((leader + i) % NODES, (struct operation){0});
+        (void)put((leader + i) % NODES, (struct operation){});
         nodes_run(nodes, 10);
         assert_int_equal(nodes->node[leader].replica->view.length, before + 2 + i);
     }
@@ -142,14 +142,14 @@ static void an_increase_of_an_earlier_ballot_does_not_count(void **state)
     struct replica *replica = nodes->node[leader].replica;
     cs_slot next = replica->view.length + 1;
     replica->levels = (struct levels){.proposed_slot = next};
-    assert_int_equal(status_of(put(leader, (struct operation){0})), CS_CREATED);
+    assert_int_equal(status_of(put(leader, (struct operation){})), CS_CREATED);
     assert_int_equal(level_in(leader, next), LEVEL_BASE);
 }
 
 static void a_leader_that_still_applies_its_log_proposes_no_write(void **state)
 {
     (void)state;
-    assert_int_equal(status_of(put(0, (struct operation){0})), CS_CREATED);
+    assert_int_equal(status_of(put(0, (struct operation){})), CS_CREATED);
     nodes_run(nodes, 100);
     uint32_t leader = lower_the_level();
     struct replica *replica = nodes->node[leader].replica;
@@ -174,10 +174,10 @@ static void a_leader_of_the_last_release_gets_no_write_below_the_base_level(void
     nodes_run(nodes, 500);
     kv->level = LEVEL_BASE - 1;
     const struct nodes_answer *late =
-        nodes_await(nodes, put(follower, (struct operation){0}), 5000);
+        nodes_await(nodes, put(follower, (struct operation){}), 5000);
     assert_int_equal(late->reply.result.status, CS_TIMED_OUT);
     assert_non_null(strstr((const char *)late->value.data, "cluster level 7"));
-    uint64_t held = put(follower, (struct operation){0});
+    uint64_t held = put(follower, (struct operation){});
     nodes_run(nodes, 500);
     kv_raise_level(kv, LEVEL_BASE);
     assert_int_equal(status_of(held), CS_CREATED);
@@ -255,7 +255,7 @@ static void a_snapshot_keeps_the_level(void **state)
     assert_int_equal(file.head.level, LEVEL_OWN);
 
     // The same state, as a later release would write it.
-    struct error error = {0};
+    struct error error = {};
     struct wal_recovery later = recovery;
     later.base.slot = ++file.head.slot;
     file.head.level = LATER_LEVEL;
@@ -278,7 +278,7 @@ static void a_node_halts_at_a_later_level_and_names_the_release(void **state)
     }
     nodes_run(nodes, 1000);
     assert_int_equal(replica_halt(replica), PAXOS_HALT_UNREADABLE);
-    struct error why = {0};
+    struct error why = {};
     slot_explain(replica->applied + 1, replica_needed_level(replica), &why);
     assert_non_null(strstr(why.text, "Use a later release than " RELEASE_VERSION));
 }
@@ -303,9 +303,9 @@ static bool is_applied(const char *branches, size_t bytes)
     const struct command command = {.op.number = OP_TXN,
                                     .branches = view_of(branches, bytes)};
     const struct paxos_entry entry = {.slot = 1, .type = PAXOS_ENTRY_BATCH};
-    const struct command_origin origin = {0};
-    struct cs_buffer packed = {0};
-    struct batch_builder batch = {0};
+    const struct command_origin origin = {};
+    struct cs_buffer packed = {};
+    struct batch_builder batch = {};
     struct kv *kv = kv_new();
     struct slot_run run;
     command_pack(&packed, &command);
@@ -345,7 +345,7 @@ static void a_slot_is_applied_exactly_up_to_a_bad_command(void **state)
     const struct cs_view bad[] = {view_of(UNKNOWN, sizeof UNKNOWN - 1),
                                   view_of("\xc1", 1)};
     const struct paxos_entry entry = {.slot = 1, .type = PAXOS_ENTRY_BATCH};
-    struct batch_builder batch = {0};
+    struct batch_builder batch = {};
     for (uint32_t i = 0; i < 2 * (COUNT + 1); i++) {
         const uint32_t bad_index = i / 2; // COUNT: there is none
         batch_start(&batch);
@@ -389,5 +389,5 @@ int main(void)
         cmocka_unit_test(an_unknown_operation_is_never_skipped),
         cmocka_unit_test(a_slot_is_applied_exactly_up_to_a_bad_command),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

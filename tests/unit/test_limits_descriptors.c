@@ -22,7 +22,7 @@ static uint32_t take_all(enum descriptor_use use)
 static void one_use_may_take_nearly_all_files_and_locks_out_no_other(void **state)
 {
     (void)state;
-    struct error warning = {0};
+    struct error warning = {};
     descriptors_set_pool(POOL);
     descriptors_count(DESCRIPTORS_GRPC, POOL / 5 * 4);
     descriptors_explain(&warning);
@@ -44,5 +44,5 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_use_may_take_nearly_all_files_and_locks_out_no_other),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

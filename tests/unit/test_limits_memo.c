@@ -12,7 +12,7 @@
 static void only_an_equal_key_finds_a_value(void **state)
 {
     (void)state;
-    struct memo memo = {0};
+    struct memo memo = {};
     memo_add(&memo, KEY("a", "b"), view_of_text("value"));
     assert_true(view_is_text(memo_find(&memo, KEY("a", "b")), "value"));
     assert_null(memo_find(&memo, KEY("a", "d")).data);
@@ -30,7 +30,7 @@ static void it_is_bounded_and_counted(void **state)
 {
     (void)state;
     static uint8_t large[MEMO_BYTES / 5];
-    struct memo memo = {0};
+    struct memo memo = {};
     for (int i = 0; i < 10; i++) {
         memo_add(&memo, KEY("a", ""), view_of(large, sizeof large));
     }
@@ -42,7 +42,7 @@ static void it_is_bounded_and_counted(void **state)
 static void it_stores_nothing_while_memory_is_short(void **state)
 {
     (void)state;
-    struct memo memo = {0};
+    struct memo memo = {};
     uint64_t held_bytes = 0;
     memory_set_budget(MEMORY_BUDGET_MIN_BYTES);
     memory_count(MEMORY_TRANSFERS, &held_bytes, memory_room(MEMORY_TRANSFERS));
@@ -59,5 +59,5 @@ int main(void)
         cmocka_unit_test(it_is_bounded_and_counted),
         cmocka_unit_test(it_stores_nothing_while_memory_is_short),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -85,5 +85,5 @@ int main(void)
         TEST(fixed_limits_shrink_with_a_small_budget),
         TEST(without_a_budget_nothing_is_refused),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

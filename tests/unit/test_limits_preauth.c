@@ -9,7 +9,7 @@
 
 static struct sockaddr_storage address_of(const char *text)
 {
-    struct sockaddr_storage address = {0};
+    struct sockaddr_storage address = {};
     struct sockaddr_in ipv4 = {.sin_family = AF_INET};
     struct sockaddr_in6 ipv6 = {.sin6_family = AF_INET6};
     if (inet_pton(AF_INET, text, &ipv4.sin_addr) == 1) {
@@ -24,7 +24,7 @@ static struct sockaddr_storage address_of(const char *text)
 static bool count_as_one(const char *first, const char *second)
 {
     struct preauth all = {.share = 1};
-    struct preauth_entry pair[2] = {0};
+    struct preauth_entry pair[2] = {};
     const struct sockaddr_storage addresses[] = {address_of(first), address_of(second)};
     preauth_add(&all, &pair[0], &addresses[0]);
     assert_null(preauth_find_excess(&all));
@@ -60,5 +60,5 @@ int main(void)
         cmocka_unit_test(an_ipv4_address_counts_alone_in_either_form),
         cmocka_unit_test(an_ipv6_network_counts_as_one_address),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

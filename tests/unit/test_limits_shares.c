@@ -24,7 +24,7 @@ static struct share take_all(const char *address, uint64_t user, uint32_t connec
     const struct limit_claim one =
         claim_of(RESOURCE_HEARTBEATS, address, user, connection);
     struct limit_claim all = one;
-    struct share share = {0};
+    struct share share = {};
     while (limit_allows(&one)) {
         limit_return(&share);
         all.amount++;
@@ -164,5 +164,5 @@ int main(void)
         cmocka_unit_test(a_refusal_holds_nothing_and_counts_once),
         cmocka_unit_test(a_file_counts_for_one_use_until_its_share_is_returned),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -42,7 +42,7 @@ static char data[MIB];
 static void pause_briefly(uint64_t began_ms)
 {
     assert_true(clock_now_ms() - began_ms < PATIENCE_MS);
-    (void)poll(NULL, 0, 1);
+    (void)poll(nullptr, 0, 1);
 }
 
 static int option_of(int descriptor, int level, int name)
@@ -234,5 +234,6 @@ int main(void)
         TEST(output_counts_after_the_close_and_arrives_whole),
     };
     descriptors_set_pool(PAIRS_MAX);
-    return socket_memory_start() != 0 || cmocka_run_group_tests(tests, NULL, NULL) != 0;
+    return socket_memory_start() != 0 ||
+           cmocka_run_group_tests(tests, nullptr, nullptr) != 0;
 }

@@ -94,5 +94,5 @@ int main(void)
         cmocka_unit_test(exactly_the_chosen_kinds_occur_in_short_and_long_runs),
         cmocka_unit_test(times_stay_as_given_if_each_kind_can_begin),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

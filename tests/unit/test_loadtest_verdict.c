@@ -48,13 +48,13 @@ static int tear_down(void **state)
 /* Returns the offset of `part` in the report, or -1. */
 static long find(void (*print)(FILE *out, const struct report *report), const char *part)
 {
-    char *text = NULL;
+    char *text = nullptr;
     size_t bytes = 0;
     FILE *out = open_memstream(&text, &bytes);
     print(out, &report);
     assert_int_equal(fclose(out), 0);
     const char *at = strstr(text, part);
-    long offset = at == NULL ? -1 : at - text;
+    long offset = at == nullptr ? -1 : at - text;
     free(text);
     return offset;
 }
@@ -123,7 +123,7 @@ static void a_kind_that_never_succeeded_is_named(void **state)
 static void an_endpoint_that_served_nothing_is_named(void **state)
 {
     (void)state;
-    counts.endpoints[1] = (struct worker_endpoint){0};
+    counts.endpoints[1] = (struct worker_endpoint){};
     expect_warning("endpoint_unused", "b:2 got no request");
     counts.causes[1] = (struct driver_cause){"refused"};
     expect_warning("endpoint_silent",
@@ -169,7 +169,7 @@ static void a_fault_that_did_not_occur_is_named(void **state)
 static void a_process_that_was_not_found_is_named(void **state)
 {
     (void)state;
-    static const struct process_stats unseen = {0};
+    static const struct process_stats unseen = {};
     plan.pids[0] = 77;
     report.servers = &unseen;
     report.server_count = 1;
@@ -200,5 +200,5 @@ int main(void)
         TEST(a_process_that_was_not_found_is_named),
         TEST(latencies_have_units_only_on_a_terminal),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

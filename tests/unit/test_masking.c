@@ -14,7 +14,7 @@ static void check(const char *message, const char *expected)
     char text[256];
     (void)snprintf(text, sizeof text, "%s", message);
     masking_hide_secrets(text, strlen(text));
-    assert_string_equal(text, expected != NULL ? expected : message);
+    assert_string_equal(text, expected != nullptr ? expected : message);
 }
 
 static void addresses_lose_their_password(void **state)
@@ -23,9 +23,9 @@ static void addresses_lose_their_password(void **state)
     check("\"tcp://root:pw@n1\": no", "\"tcp://root:**@n1\": no");
     check("root:p@w:/@n1:3000 is", "root:*****@n1:3000 is");
     check("a=http://a:1,b=http://root:12@b:2", "a=http://a:1,b=http://root:**@b:2");
-    check("http://root:@n1 @ :@ @:1", NULL);
-    check("the key \"user:ann@example.org\": none", NULL);
-    check("http://n1:3000/ann@example.org", NULL);
+    check("http://root:@n1 @ :@ @:1", nullptr);
+    check("the key \"user:ann@example.org\": none", nullptr);
+    check("http://n1:3000/ann@example.org", nullptr);
 }
 
 static void arguments_lose_their_password_even_if_cut_short(void **state)
@@ -38,7 +38,7 @@ static void arguments_lose_their_password_even_if_cut_short(void **state)
     check("unknown option \"--usr=ann:a \"b\"", "unknown option \"--usr=ann:****\"");
     check("see \"--password=e\"", "see \"--password=*\"");
     check("\"bob:lo...\" is too long", "\"bob:**...\" is too long");
-    check("key:1", NULL);
+    check("key:1", nullptr);
 }
 
 int main(void)
@@ -47,5 +47,5 @@ int main(void)
         cmocka_unit_test(addresses_lose_their_password),
         cmocka_unit_test(arguments_lose_their_password_even_if_cut_short),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -19,7 +19,7 @@ static void fill(uint32_t size)
     admission_init_line(&lines[0], &pool, 0);
     admission_init_line(&lines[1], &pool, 1);
     for (uint32_t i = 0; i < sizeof places / sizeof *places; i++) {
-        places[i] = (struct place){0};
+        places[i] = (struct place){};
         assert_true(i >= size || admission_enter(&lines[i % 2], &places[i], NOW_MS));
     }
 }
@@ -92,5 +92,5 @@ int main(void)
         cmocka_unit_test(a_request_that_gives_up_frees_no_place_and_blocks_nobody),
         cmocka_unit_test(waiting_requests_gather_for_half_of_the_places_but_not_for_long),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -30,7 +30,7 @@ static int sockets[2];
 static int set_up(void **state)
 {
     (void)state;
-    tls_rig_issue("ca", "CA", NULL, 100);
+    tls_rig_issue("ca", "CA", nullptr, 100);
     tls_rig_issue("node", "node", "ca", 100);
     tls_rig_issue("user", "user", "ca", 100);
     settings = (struct settings){
@@ -46,9 +46,9 @@ static int set_up(void **state)
 
 static void disconnect(void)
 {
-    if (tls != NULL) {
+    if (tls != nullptr) {
         tls_destroy(tls);
-        tls = NULL;
+        tls = nullptr;
         tls_rig_drop(client);
         (void)close(sockets[0]);
     }
@@ -64,8 +64,8 @@ static int tear_down(void **state)
 
 static void reopen(void)
 {
-    struct error error = {0};
-    (void)tear_down(NULL);
+    struct error error = {};
+    (void)tear_down(nullptr);
     certificates = certificates_open(&settings, clock_wall_s(), &error);
     assert_string_equal(error.text, "");
 }
@@ -91,17 +91,17 @@ static bool admits(const char *name, int version)
 static void a_trusted_ca_makes_a_certificate_mandatory(void **state)
 {
     (void)state;
-    tls_rig_issue("otherca", "other", NULL, 100);
+    tls_rig_issue("otherca", "other", nullptr, 100);
     tls_rig_issue("stranger", "user", "otherca", 100);
     reopen();
     for (int version = TLS1_2_VERSION; version <= TLS1_3_VERSION; version++) {
         assert_true(admits("user", version));
-        assert_false(admits(NULL, version));
+        assert_false(admits(nullptr, version));
         assert_false(admits("stranger", version));
     }
     settings.tls_client_ca[0] = '\0';
     reopen();
-    assert_true(admits(NULL, TLS1_3_VERSION));
+    assert_true(admits(nullptr, TLS1_3_VERSION));
 }
 
 static void a_cn_is_a_credential_only_with_client_cert_auth(void **state)
@@ -120,8 +120,8 @@ static void write_crl(long serial)
     X509_CRL *crl = X509_CRL_new();
     X509_REVOKED *entry = X509_REVOKED_new();
     ASN1_INTEGER *number = ASN1_INTEGER_new();
-    ASN1_TIME *time = ASN1_TIME_set(NULL, 0);
-    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    ASN1_TIME *time = ASN1_TIME_set(nullptr, 0);
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256");
     BIO *file = BIO_new_file("crl", "w");
     assert_true(ASN1_INTEGER_set(number, serial) == 1 &&
                 X509_REVOKED_set_serialNumber(entry, number) == 1 &&
@@ -140,7 +140,7 @@ static void write_crl(long serial)
 // Returns whether the files are in effect.
 static bool settle(void)
 {
-    struct cert_expiry_report expiries[CERT_EXPIRY_SUBJECTS] = {0};
+    struct cert_expiry_report expiries[CERT_EXPIRY_SUBJECTS] = {};
     certificates_refresh(certificates, clock_wall_s(), expiries);
     certificates_refresh(certificates, clock_wall_s(), expiries);
     return !expiries[CERT_EXPIRY_CLIENT_CA].is_stale;
@@ -149,10 +149,10 @@ static bool settle(void)
 static void a_client_that_is_named_like_its_ca_passes_all_other_checks(void **state)
 {
     (void)state;
-    struct refusal refusal = {0};
+    struct refusal refusal = {};
     tls_rig_issue("twin", "CA", "ca", 100);
     tls_rig_issue("expired", "CA", "ca", -1);
-    tls_rig_issue("otherca", "CA", NULL, 100);
+    tls_rig_issue("otherca", "CA", nullptr, 100);
     tls_rig_issue("stranger", "CA", "otherca", 100);
     SET(settings.as_etcd.tls.crl, "crl");
     write_crl(OTHER_SERIAL);
@@ -171,7 +171,7 @@ static void a_client_that_is_named_like_its_ca_passes_all_other_checks(void **st
 static void a_changed_crl_reaches_new_and_open_connections(void **state)
 {
     (void)state;
-    struct refusal refusal = {0};
+    struct refusal refusal = {};
     SET(settings.as_etcd.tls.crl, "crl");
     write_crl(OTHER_SERIAL);
     reopen();
@@ -233,7 +233,7 @@ static void a_suite_that_cannot_be_offered_is_named(void **state)
                                         "TLS_DH_anon_WITH_AES_128_GCM_SHA256"};
     struct as_etcd_tls flags = {.cipher_suites = "TLS_RSA_WITH_AES_128_GCM_SHA256,"
                                                  "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA"};
-    struct error error = {0};
+    struct error error = {};
     assert_true(tls_flags_check(&flags, &error));
     for (size_t i = 0; i < sizeof UNFIT / sizeof *UNFIT; i++) {
         (void)snprintf(flags.cipher_suites, sizeof flags.cipher_suites,

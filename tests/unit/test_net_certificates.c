@@ -25,7 +25,7 @@ static int set_up(void **state)
 {
     (void)state;
     tls_rig_settings(&settings);
-    tls_rig_issue("ca", "CA", NULL, 1000);
+    tls_rig_issue("ca", "CA", nullptr, 1000);
     tls_rig_issue("old", "old", "ca", 100);
     tls_rig_issue("new", "new", "ca", 200);
     memset(expiries, 0, sizeof expiries);
@@ -50,7 +50,7 @@ static void name_files(const char *certificate, const char *key, const char *cli
 
 static void open_with(const char *certificate, const char *key, const char *client_ca)
 {
-    struct error error = {0};
+    struct error error = {};
     name_files(certificate, key, client_ca);
     certificates = certificates_open(&settings, now_s, &error);
     assert_string_equal(error.text, "");
@@ -72,7 +72,7 @@ static void settle(void)
 // `is_right` compares the certificate of a new connection with NAME.pem.
 static bool serves(bool (*is_right)(X509 *served, X509 *named), const char *name)
 {
-    SSL *ssl = certificates_new_ssl(certificates, &(uint64_t){0});
+    SSL *ssl = certificates_new_ssl(certificates, &(uint64_t){});
     X509 *named = tls_rig_read(name);
     bool result = is_right(SSL_get_certificate(ssl), named);
     X509_free(named);
@@ -155,17 +155,17 @@ static void a_swapped_symbolic_link_is_followed(void **state)
 static void an_unusable_pair_is_a_warning_and_the_previous_one_stays(void **state)
 {
     (void)state;
-    tls_rig_join("own.pem", "old.pem", NULL);
-    tls_rig_join("own.key", "old.key", NULL);
-    tls_rig_join("clients", "ca.pem", NULL);
+    tls_rig_join("own.pem", "old.pem", nullptr);
+    tls_rig_join("own.key", "old.key", nullptr);
+    tls_rig_join("clients", "ca.pem", nullptr);
     open_with("own.pem", "own.key", "clients");
-    tls_rig_join("own.pem", "new.pem", NULL);
+    tls_rig_join("own.pem", "new.pem", nullptr);
     scratch_write("clients", "");
     settle();
     assert_true(serves(is_same, "old") && expiries[CERT_EXPIRY_CERTIFICATE].is_stale);
     assert_int_equal(expiries[CERT_EXPIRY_CLIENT_CA].until_s,
                      0); // it does not wait for the pair
-    tls_rig_join("own.key", "new.key", NULL);
+    tls_rig_join("own.key", "new.key", nullptr);
     tls_rig_join("own.pem", "new.pem", "ca.pem");
     struct stat status;
     assert_int_equal(stat("own.pem", &status), 0);
@@ -181,10 +181,10 @@ static void rewrite_start(const char *name, long from_now_s)
 {
     X509 *certificate = tls_rig_read(name);
     FILE *file = fopen("own.pem", "w");
-    EVP_PKEY *signer = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    EVP_PKEY *signer = EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256");
     assert_non_null(X509_gmtime_adj(X509_getm_notBefore(certificate), from_now_s));
     assert_true(X509_sign(certificate, signer, EVP_sha256()) > 0);
-    CHECK(file != NULL);
+    CHECK(file != nullptr);
     assert_int_equal(PEM_write_X509(file, certificate), 1);
     assert_int_equal(fclose(file), 0);
     EVP_PKEY_free(signer);
@@ -195,12 +195,12 @@ static void a_valid_certificate_is_replaced_only_by_a_valid_one(void **state)
 {
     (void)state;
     tls_rig_issue("own", "own", "ca", 100);
-    tls_rig_join("first.pem", "own.pem", NULL);
+    tls_rig_join("first.pem", "own.pem", nullptr);
     open_with("own.pem", "own.key", "");
     tls_rig_issue("own", "own", "ca", -1);
     settle();
     assert_true(serves(is_same, "first") && expiries[CERT_EXPIRY_CERTIFICATE].is_stale);
-    tls_rig_join("own.key", "new.key", NULL);
+    tls_rig_join("own.key", "new.key", nullptr);
     rewrite_start("new", DAY_S);
     settle();
     assert_true(serves(is_same, "first") && expiries[CERT_EXPIRY_CERTIFICATE].is_stale);
@@ -211,7 +211,7 @@ static void a_valid_certificate_is_replaced_only_by_a_valid_one(void **state)
 static void the_first_expiry_of_each_file_is_reported(void **state)
 {
     (void)state;
-    tls_rig_issue("brief", "brief CA", NULL, 50);
+    tls_rig_issue("brief", "brief CA", nullptr, 50);
     tls_rig_join("clients", "ca.pem", "brief.pem");
     open_with("old.pem", "old.key", "clients");
     pass(0);
@@ -231,7 +231,7 @@ static void copy_as_utf16(const char *from, const char *to)
 {
     FILE *narrow = fopen(from, "r");
     FILE *wide = fopen(to, "w");
-    CHECK(narrow != NULL && wide != NULL);
+    CHECK(narrow != nullptr && wide != nullptr);
     assert_true(fputs("\xff\xfe", wide) >= 0);
     for (int byte = 0; (byte = fgetc(narrow)) != EOF;) {
         assert_int_equal(fprintf(wide, "%c%c", byte, 0), 2);
@@ -242,12 +242,12 @@ static void copy_as_utf16(const char *from, const char *to)
 static void write_odd_files(void)
 {
     BIO *file = BIO_new_file("old.key", "r");
-    EVP_PKEY *key = PEM_read_bio_PrivateKey(file, NULL, NULL, NULL);
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(file, nullptr, nullptr, nullptr);
     X509 *certificate = tls_rig_read("old");
     BIO_free(file);
     file = BIO_new_file("encrypted", "w");
     assert_true(PEM_write_bio_PrivateKey(file, key, EVP_aes_128_cbc(),
-                                         (const uint8_t *)"word", 4, NULL, NULL));
+                                         (const uint8_t *)"word", 4, nullptr, nullptr));
     BIO_free(file);
     file = BIO_new_file("der", "w");
     assert_true(i2d_X509_bio(file, certificate));
@@ -288,10 +288,10 @@ static void an_unusable_file_is_explained_at_the_start(void **state)
     };
     write_odd_files();
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
-        struct error error = {0};
+        struct error error = {};
         name_files(CASES[i][0], CASES[i][1], CASES[i][2]);
         assert_null(certificates_open(&settings, now_s, &error));
-        if (strstr(error.text, CASES[i][3]) == NULL) {
+        if (strstr(error.text, CASES[i][3]) == nullptr) {
             fail_msg("expected \"%s\" in \"%s\"", CASES[i][3], error.text);
         }
     }
@@ -301,7 +301,7 @@ static void an_unusable_file_is_explained_at_the_start(void **state)
 static SSL *accept_client(const char *name)
 {
     SSL *client = tls_rig_client("cluster", name);
-    SSL *server = certificates_new_ssl(certificates, &(uint64_t){0});
+    SSL *server = certificates_new_ssl(certificates, &(uint64_t){});
     BIO *ends[2];
     assert_true(BIO_new_bio_pair(&ends[0], 0, &ends[1], 0));
     SSL_set_bio(client, ends[0], ends[0]);
@@ -326,7 +326,7 @@ static void a_client_is_distrusted_when_it_or_its_ca_expires(void **state)
     } CASES[] = {{"old", 100}, {"lasting", 1000}};
     for (size_t i = 0; i < 2; i++) {
         SSL *server = accept_client(CASES[i].name);
-        struct certificate_verdict verdict = {0};
+        struct certificate_verdict verdict = {};
         certificates_verify(certificates, server, now_s + (CASES[i].days - 1) * DAY_S,
                             &verdict);
         assert_int_equal(verdict.result, X509_V_OK);

@@ -127,7 +127,7 @@ int main(void)
     const struct response updated = {.result.status = CS_UPDATED};
     rig_start_with(&rig, 1);
     rig_set_reply(&rig, &updated);
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, nullptr, nullptr);
     rig_stop(&rig);
     response_fini(&response);
     return failed;

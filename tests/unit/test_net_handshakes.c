@@ -57,7 +57,7 @@ static void start(void)
     port = listen_port(listening);
     const struct ports ports = {
         .count = 1,
-        .items = {{listening, {.allows_tls = certificates != NULL}}}};
+        .items = {{listening, {.allows_tls = certificates != nullptr}}}};
     listener = listener_start(&ports, &limits, certificates, &TAKERS);
     assert_non_null(listener);
 }
@@ -83,7 +83,7 @@ static bool is_readable(const SSL *client, int wait_ms)
 // Sends the first message of a handshake from 127.0.0.HOST.
 static SSL *greet(uint32_t host)
 {
-    SSL *client = tls_rig_client("cluster", NULL);
+    SSL *client = tls_rig_client("cluster", nullptr);
     int descriptor = tls_rig_connect(port, host);
     clients[client_count++] = client;
     SSL_set_bio(client, BIO_new(BIO_s_mem()), BIO_new_socket(descriptor, BIO_NOCLOSE));
@@ -102,7 +102,7 @@ static SSL *begin(uint32_t host)
 static void serve(void)
 {
     for (int i = 0; i < TLS_RIG_PATIENCE_MS && atomic_load(&taken.count) == 0; i++) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     assert_true(atomic_load(&taken.count) > 0);
     struct connection *connection = taken_pop();
@@ -162,7 +162,7 @@ static void a_crowd_displaces_old_handshakes_while_many_stall(void **state)
                              .finished_ms = now_ms};
     struct connection old = {.handshake.since_ms = now_ms - 12ULL * GRACE_MS};
     struct connection young = {.handshake = {.since_ms = now_ms, .is_excess = true}};
-    struct connection waiting = {0};
+    struct connection waiting = {};
     assert_true(handshakes_init(&all));
     TAILQ_INSERT_TAIL(&all.lists[PHASE_BEGUN], &old, handshake.links);
     TAILQ_INSERT_TAIL(&all.lists[PHASE_BEGUN], &young, handshake.links);
@@ -257,7 +257,7 @@ static void the_newest_begins_next_once_the_oldest_has_waited_long(void **state)
 {
     (void)state;
     struct handshakes all = {.count_max = PLACES, .grace_ms = NEVER_MS};
-    struct connection waiting[2] = {0};
+    struct connection waiting[2] = {};
     assert_true(handshakes_init(&all));
     handshakes_add(&all, &waiting[0], false);
     handshakes_add(&all, &waiting[1], false);
@@ -272,8 +272,8 @@ static void a_crowd_is_patient_with_itself_until_many_stall(void **state)
     (void)state;
     enum { GRACE_MS = 100000 };
     struct handshakes all = {.count_max = 2, .count = 2, .grace_ms = GRACE_MS};
-    struct connection begun[2] = {0};
-    struct connection waiting[2] = {0};
+    struct connection begun[2] = {};
+    struct connection waiting[2] = {};
     assert_true(handshakes_init(&all));
     for (int i = 0; i < 2; i++) {
         begun[i].handshake.since_ms = clock_now_ms() - GRACE_MS;
@@ -303,7 +303,7 @@ static int set_up_pool(void **state)
 #define TEST(name)                                                                       \
     cmocka_unit_test_setup_teardown(name, set_up, tear_down),                            \
     {                                                                                    \
-        #name "_with_a_pool", name, set_up_pool, tear_down, NULL                         \
+        #name "_with_a_pool", name, set_up_pool, tear_down, nullptr                      \
     }
 
 int main(void)

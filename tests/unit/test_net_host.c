@@ -46,14 +46,14 @@ static void web_pages_are_served_under_hosts_that_nobody_else_can_have(void **st
         "kv.example.evil",
     };
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
-        assert_true(check(good[i], NULL, "Origin"));
-        assert_true(check(good[i], NULL, "Sec-Fetch-Site"));
+        assert_true(check(good[i], nullptr, "Origin"));
+        assert_true(check(good[i], nullptr, "Sec-Fetch-Site"));
     }
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        assert_false(check(bad[i], NULL, "Origin"));
+        assert_false(check(bad[i], nullptr, "Origin"));
         assert_int_equal(refusal.status, CS_FORBIDDEN);
-        assert_false(check(bad[i], NULL, "Sec-Fetch-Site"));
-        assert_true(check(bad[i], NULL, "Accept")); // no browser: a proxy, say
+        assert_false(check(bad[i], nullptr, "Sec-Fetch-Site"));
+        assert_true(check(bad[i], nullptr, "Accept")); // no browser: a proxy, say
     }
 }
 
@@ -70,10 +70,10 @@ static void a_malformed_host_is_refused_to_all(void **state)
     static const char *const bad[] = {"a b", "a\tb", "http://x", "x/y",
                                       "u@x", "x?",   "\"x\"",    "\xc3\xa9"};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        assert_false(check(bad[i], NULL, "Accept"));
+        assert_false(check(bad[i], nullptr, "Accept"));
         assert_int_equal(refusal.status, CS_MALFORMED);
     }
-    assert_true(check("my_service.default.svc:3000", NULL, "Accept"));
+    assert_true(check("my_service.default.svc:3000", nullptr, "Accept"));
 }
 
 static void behind_a_proxy_the_name_of_the_page_counts(void **state)
@@ -83,16 +83,16 @@ static void behind_a_proxy_the_name_of_the_page_counts(void **state)
         const char *host, *origin, *referer, *site;
         bool is_served;
     } rows[] = {
-        {"upstream", "http://kv.example:8080", NULL, NULL, true},
-        {"upstream", NULL, "http://localhost:8080/-/ui/", "same-origin", true},
-        {"any.example", "https://any.example", NULL, "same-origin", true},
-        {"any.example", NULL, "https://any.example/kv/-/ui/", "same-origin", true},
-        {"localhost", NULL, "http://wiki.example/", "cross-site", true}, // a link
-        {"127.0.0.1", "http://evil.example", "http://kv.example/", NULL, false},
-        {"127.0.0.1", "http://", NULL, NULL, false},
-        {"127.0.0.1", "null", NULL, NULL, false},
-        {"evil.example", "https://evil.example", NULL, NULL, false},
-        {"evil.example", NULL, "https://evil.example/", "cross-site", false},
+        {"upstream", "http://kv.example:8080", nullptr, nullptr, true},
+        {"upstream", nullptr, "http://localhost:8080/-/ui/", "same-origin", true},
+        {"any.example", "https://any.example", nullptr, "same-origin", true},
+        {"any.example", nullptr, "https://any.example/kv/-/ui/", "same-origin", true},
+        {"localhost", nullptr, "http://wiki.example/", "cross-site", true}, // a link
+        {"127.0.0.1", "http://evil.example", "http://kv.example/", nullptr, false},
+        {"127.0.0.1", "http://", nullptr, nullptr, false},
+        {"127.0.0.1", "null", nullptr, nullptr, false},
+        {"evil.example", "https://evil.example", nullptr, nullptr, false},
+        {"evil.example", nullptr, "https://evil.example/", "cross-site", false},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         const struct host_head head = {.host = view_of_text(rows[i].host),
@@ -114,7 +114,7 @@ static bool check_unmarked(const struct settings *settings,
     struct http_request request = {.method = view_of_text(method),
                                    .fields = fields,
                                    .field_count = 1};
-    for (size_t i = 0; i < 6 && lines[i] != NULL; i += 2) {
+    for (size_t i = 0; i < 6 && lines[i] != nullptr; i += 2) {
         fields[request.field_count++] =
             (struct http_field){view_of_text(lines[i]), view_of_text(lines[i + 1])};
     }
@@ -133,7 +133,7 @@ a_request_without_origin_needs_a_known_name_if_a_page_may_send_it(void **state)
         bool is_served_on_loopback, is_served_on_a_network;
     } rows[] = {
         {"GET", "kv.example:3000", {"User-Agent", "Mozilla/5.0"}, true, true},
-        {"GET", NULL, {NULL}, true, true},
+        {"GET", nullptr, {nullptr}, true, true},
         {"GET", "other.example", {"User-Agent", "curl/8"}, false, true},
         {"GET", "other.example", {"User-Agent", "Mozilla/5.0"}, false, false},
         {"GET",
@@ -193,5 +193,5 @@ int main(void)
             a_request_without_origin_needs_a_known_name_if_a_page_may_send_it),
         cmocka_unit_test(the_pages_header_stands_in_for_sec_fetch_site),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

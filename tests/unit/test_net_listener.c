@@ -58,7 +58,7 @@ static void start(void)
                                 .items = {{.socket = listening}, etcd}};
     struct listener_workers workers = TAKERS;
     workers.take_h2 = take_h2;
-    listener = listener_start(&ports, &limits, NULL, &workers);
+    listener = listener_start(&ports, &limits, nullptr, &workers);
     assert_non_null(listener);
 }
 
@@ -66,7 +66,7 @@ static int tear_down(void **state)
 {
     (void)state;
     taken_stop(&listener);
-    etcd = (struct port){0};
+    etcd = (struct port){};
     while (client_count > 0) {
         (void)close(clients[--client_count]);
     }
@@ -96,7 +96,7 @@ static int connect_from(uint32_t host, const char *text)
 static struct connection *expect_head(const char *head)
 {
     for (int i = 0; i < SOON_MS && atomic_load(&taken.count) == 0; i++) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     assert_true(atomic_load(&taken.count) > 0);
     struct connection *connection = taken_pop();
@@ -205,7 +205,7 @@ static void input_after_the_last_reply_is_discarded_for_a_while(void **state)
     expect_closed(client);
     while (send(client, HEAD, strlen(HEAD), MSG_NOSIGNAL) > 0) {
         assert_true(clock_now_ms() - started_ms < SOON_MS);
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     assert_true(clock_now_ms() - started_ms >= SHORT_MS);
     assert_int_equal(atomic_load(&taken.count), 0);
@@ -400,10 +400,10 @@ static void only_http_2_on_the_etcd_port_becomes_a_channel(void **state)
     assert_true(connection->role.is_etcd);
     listener_drop(listener, connection);
     int client = connect_from(1, PREFACE "SM");
-    for (int i = 0; i < SOON_MS && atomic_load(&taken_channel) == NULL; i++) {
-        (void)poll(NULL, 0, 1);
+    for (int i = 0; i < SOON_MS && atomic_load(&taken_channel) == nullptr; i++) {
+        (void)poll(nullptr, 0, 1);
     }
-    struct h2_connection *channel = atomic_exchange(&taken_channel, NULL);
+    struct h2_connection *channel = atomic_exchange(&taken_channel, nullptr);
     assert_non_null(channel);
     assert_true(view_is_text(view_of_buffer(&channel->input), PREFACE "SM"));
     h2_connection_destroy(&channel);
@@ -417,7 +417,7 @@ static void plain_http_2_goes_to_a_worker_where_tls_is_required(void **state)
     (void)connect_from(1, PREFACE);
     for (int i = 0; i < SOON_MS && atomic_load(&taken.count) == 0; i++) {
         assert_null(atomic_load(&taken_channel));
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     serve(PREFACE);
 }
@@ -444,5 +444,5 @@ int main(void)
         TEST(strangers_and_other_clients_have_a_limit_of_memory_each),
         TEST(a_connection_that_falls_silent_has_a_deadline),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -21,7 +21,7 @@ static const char *render(struct http_reply reply, struct render_options options
 static void the_server_adds_the_framing(void **state)
 {
     (void)state;
-    struct http_stream stream = {0};
+    struct http_stream stream = {};
     struct http_reply reply = {.status = 200,
                                .content_fields = "A: b\r\n",
                                .fields = view_of_text("C: d\r\n"),
@@ -36,7 +36,7 @@ static void the_server_adds_the_framing(void **state)
     assert_string_equal(
         render(reply, (struct render_options){.is_chunked = true}),
         OK "Transfer-Encoding: chunked\r\nC: d\r\nConnection: close\r\n\r\n");
-    assert_string_equal(render(reply, (struct render_options){0}),
+    assert_string_equal(render(reply, (struct render_options){}),
                         OK "C: d\r\nConnection: close\r\n\r\n");
 }
 
@@ -44,7 +44,7 @@ static void a_reply_without_content_has_neither_body_nor_length(void **state)
 {
     (void)state;
     const struct http_reply reply = {.status = 304, .body = view_of_text("x")};
-    assert_string_equal(render(reply, (struct render_options){0}),
+    assert_string_equal(render(reply, (struct render_options){}),
                         "HTTP/1.1 304 Not Modified\r\n" START
                         "Connection: close\r\n\r\n");
 }
@@ -86,7 +86,7 @@ int main(void)
         cmocka_unit_test(the_date_follows_the_clock),
         cmocka_unit_test(every_status_has_a_phrase),
     };
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, nullptr, nullptr);
     buffer_fini(&out);
     return failed;
 }

@@ -49,11 +49,11 @@ static bool is_polled(int socket)
     for (int descriptor = 0; descriptor < DESCRIPTORS_MAX; descriptor++) {
         (void)snprintf(line, sizeof line, "/proc/self/fdinfo/%d", descriptor);
         FILE *file = fopen(line, "re");
-        if (file == NULL) {
+        if (file == nullptr) {
             continue;
         }
-        while (fgets(line, sizeof line, file) != NULL) {
-            is_found = is_found || strstr(line, wanted) != NULL;
+        while (fgets(line, sizeof line, file) != nullptr) {
+            is_found = is_found || strstr(line, wanted) != nullptr;
         }
         (void)fclose(file);
     }
@@ -67,7 +67,7 @@ static void a_stream_that_ends_before_its_worker_closes_is_no_longer_polled(void
     int ends[2];
     struct refusal refusal;
     struct http_stream source = {.begin = refuse_at_once, .destroy = note_destroyed};
-    struct streams *streams = streams_start(NULL);
+    struct streams *streams = streams_start(nullptr);
     destroyed = eventfd(0, EFD_CLOEXEC);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
     struct connection connection = {.descriptor = ends[0]};
@@ -107,7 +107,7 @@ static void an_unread_stream_ends_while_watchers_starve(void **state)
     struct http_stream source = {.begin = accept_at_once,
                                  .read = read_zeros,
                                  .destroy = note_destroyed};
-    struct streams *streams = streams_start(NULL);
+    struct streams *streams = streams_start(nullptr);
     destroyed = eventfd(0, EFD_CLOEXEC);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     struct connection connection = {.descriptor = ends[0]};
@@ -132,5 +132,5 @@ int main(void)
         cmocka_unit_test(a_stream_that_ends_before_its_worker_closes_is_no_longer_polled),
         cmocka_unit_test(an_unread_stream_ends_while_watchers_starve),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

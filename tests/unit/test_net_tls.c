@@ -152,11 +152,11 @@ static const struct http_reply *respond(void *state)
     struct http_reply *reply = &((struct front *)state)->reply;
     *reply =
         (struct http_reply){.status = 200, .content_fields = "", .body = request->body};
-    if (request->refusal != NULL) {
+    if (request->refusal != nullptr) {
         reply->status = status_http(request->refusal->status);
         reply->body = view_of_text(request->refusal->detail);
     } else if (view_is_text(request->path, "/who")) {
-        reply->body = request->client_name.data != NULL
+        reply->body = request->client_name.data != nullptr
                           ? request->client_name
                           : view_of_text(request->is_tls ? "(tls)" : "(plain)");
     } else if (view_is_text(request->path, "/silent")) {
@@ -164,9 +164,9 @@ static const struct http_reply *respond(void *state)
     } else if (view_is_text(request->path, "/flood")) {
         reply->stream = open_stream(LARGE_BYTES);
     } else if (view_is_text(request->path, "/wait")) {
-        return end_wait(state) ? reply : NULL;
+        return end_wait(state) ? reply : nullptr;
     } else if (view_is_text(request->path, "/probe")) {
-        return end_probe(request->client) ? reply : NULL;
+        return end_probe(request->client) ? reply : nullptr;
     }
     return reply;
 }
@@ -194,9 +194,9 @@ static void start(bool is_mixed)
     tls_rig_join("clients", "ca.pem", "middle-ca.pem");
     (void)snprintf(settings.tls_client_ca, SETTINGS_PATH_BYTES, "clients");
     settings.is_insecure = is_mixed;
-    http =
-        http_start(&settings, &(struct http_fronts){.handler = &HANDLER, .context = NULL},
-                   &code, &error);
+    http = http_start(&settings,
+                      &(struct http_fronts){.handler = &HANDLER, .context = nullptr},
+                      &code, &error);
     assert_non_null(http);
 }
 
@@ -226,7 +226,7 @@ static void hold_back(SSL *client)
 
 static void release(SSL *client)
 {
-    char *data = NULL;
+    char *data = nullptr;
     long bytes = BIO_get_mem_data(SSL_get_wbio(client), &data);
     assert_int_equal(write(SSL_get_rfd(client), data, (size_t)bytes), bytes);
     assert_true(SSL_set_wfd(client, SSL_get_rfd(client)));
@@ -236,12 +236,12 @@ static void release(SSL *client)
 static size_t expect_head(SSL *client, const char *start)
 {
     char head[TEXT_BYTES] = "";
-    for (size_t i = 0; strstr(head, "\r\n\r\n") == NULL; i++) {
+    for (size_t i = 0; strstr(head, "\r\n\r\n") == nullptr; i++) {
         assert_int_equal(SSL_read(client, &head[i], 1), 1);
     }
     assert_memory_equal(head, start, strlen(start));
     const char *length = strstr(head, "Content-Length: ");
-    return length != NULL ? strtoul(strchr(length, ' '), NULL, 10) : 0;
+    return length != nullptr ? strtoul(strchr(length, ' '), nullptr, 10) : 0;
 }
 
 static void expect_bytes(SSL *client, const uint8_t *expected, size_t bytes)
@@ -280,7 +280,7 @@ static void expect_end(SSL *client, int alert)
 static void await_count(const atomic_int *count, int wanted)
 {
     for (int i = 0; i < TLS_RIG_PATIENCE_MS && atomic_load(count) != wanted; i++) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     assert_int_equal(atomic_load(count), wanted);
 }
@@ -311,7 +311,7 @@ static void a_mixed_node_serves_both_on_one_port(void **state)
     http_stop(&http);
     start(true);
     expect_plain("HTTP/1.1 200", "(plain)");
-    SSL *client = prepare(NULL);
+    SSL *client = prepare(nullptr);
     expect_who(client, "(tls)");
     tls_rig_drop(client);
 }
@@ -319,7 +319,7 @@ static void a_mixed_node_serves_both_on_one_port(void **state)
 static void records_that_arrive_together_are_all_served(void **state)
 {
     (void)state;
-    SSL *client = prepare(NULL);
+    SSL *client = prepare(nullptr);
     hold_back(client);
     send_text(client, GET("/who"));
     send_text(client, "PUT / HTTP/1.1\r\nHost: h\r\nContent-");
@@ -336,7 +336,7 @@ static void records_that_arrive_together_are_all_served(void **state)
 static void a_large_body_passes_both_ways_after_100_continue(void **state)
 {
     (void)state;
-    SSL *client = prepare(NULL);
+    SSL *client = prepare(nullptr);
     send_text(client, "PUT / HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\n"
                       "Content-Length: 8388608\r\n\r\n");
     (void)expect_head(client, "HTTP/1.1 100");
@@ -350,9 +350,9 @@ static void a_large_body_passes_both_ways_after_100_continue(void **state)
 static void a_stream_follows_its_reader_and_ends_properly(void **state)
 {
     (void)state;
-    SSL *client = prepare(NULL);
+    SSL *client = prepare(nullptr);
     send_text(client, "GET /flood HTTP/1.0\r\n\r\n");
-    (void)poll(NULL, 0, 50); // lets the socket fill up; the test holds either way
+    (void)poll(nullptr, 0, 50); // lets the socket fill up; the test holds either way
     (void)expect_head(client, "HTTP/1.1 200");
     expect_bytes(client, large, LARGE_BYTES);
     expect_end(client, 0);
@@ -363,7 +363,7 @@ static void a_stream_follows_its_reader_and_ends_properly(void **state)
 static void a_half_closed_client_gets_its_reply(void **state)
 {
     (void)state;
-    SSL *client = prepare(NULL);
+    SSL *client = prepare(nullptr);
     gone_count = 0;
     send_text(client, GET("/probe"));
     assert_int_equal(shutdown(SSL_get_fd(client), SHUT_WR), 0);
@@ -375,7 +375,7 @@ static void a_half_closed_client_gets_its_reply(void **state)
 static void a_closed_client_counts_as_gone(void **state)
 {
     (void)state;
-    SSL *client = prepare(NULL);
+    SSL *client = prepare(nullptr);
     gone_count = 0;
     probed_count = 0;
     send_text(client, GET("/probe"));
@@ -390,7 +390,7 @@ static void ending_only_tls_ends_a_long_poll_and_a_stream(void **state)
     (void)state;
     static const char *const REQUESTS[] = {GET("/wait"), GET("/silent")};
     for (size_t i = 0; i < 2; i++) {
-        SSL *client = prepare(NULL);
+        SSL *client = prepare(nullptr);
         send_text(client, REQUESTS[i]);
         await_count(&open_count, 1);
         assert_true(SSL_shutdown(client) >= 0);
@@ -402,8 +402,8 @@ static void ending_only_tls_ends_a_long_poll_and_a_stream(void **state)
 static void closing_the_socket_ends_a_long_poll_and_a_stream(void **state)
 {
     (void)state;
-    SSL *waiting = prepare(NULL);
-    SSL *streaming = prepare(NULL);
+    SSL *waiting = prepare(nullptr);
+    SSL *streaming = prepare(nullptr);
     send_text(waiting, GET("/wait"));
     send_text(streaming, GET("/silent"));
     await_count(&open_count, 2);
@@ -417,7 +417,7 @@ static void closing_the_socket_ends_a_long_poll_and_a_stream(void **state)
 static void tls_1_2_works_without_renegotiation_or_resumption(void **state)
 {
     (void)state;
-    SSL *client = prepare(NULL);
+    SSL *client = prepare(nullptr);
     assert_true(SSL_set_max_proto_version(client, TLS1_2_VERSION));
     expect_who(client, "(tls)");
     assert_false(SSL_SESSION_is_resumable(SSL_get_session(client)));
@@ -431,9 +431,9 @@ static void alpn_selects_http_1_1_and_tls_1_3_gives_no_ticket(void **state)
 {
     (void)state;
     static const uint8_t OFFER[] = "\x02h2\x08http/1.0\x08http/1.1";
-    const uint8_t *selected = NULL;
+    const uint8_t *selected = nullptr;
     unsigned int bytes = 0;
-    SSL *client = prepare(NULL);
+    SSL *client = prepare(nullptr);
     assert_int_equal(SSL_set_alpn_protos(client, OFFER, sizeof OFFER - 1), 0);
     expect_who(client, "(tls)");
     SSL_get0_alpn_selected(client, &selected, &bytes);
@@ -441,7 +441,7 @@ static void alpn_selects_http_1_1_and_tls_1_3_gives_no_ticket(void **state)
     assert_int_equal(SSL_version(client), TLS1_3_VERSION);
     assert_false(SSL_SESSION_is_resumable(SSL_get_session(client)));
     tls_rig_drop(client);
-    client = prepare(NULL);
+    client = prepare(nullptr);
     assert_int_equal(SSL_set_alpn_protos(client, OFFER, 3), 0);
     expect_end(client, SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL);
 }
@@ -450,7 +450,7 @@ static void keys_can_be_updated_but_not_endlessly(void **state)
 {
     (void)state;
     char byte = 0;
-    SSL *client = prepare(NULL);
+    SSL *client = prepare(nullptr);
     expect_who(client, "(tls)");
     assert_true(SSL_key_update(client, SSL_KEY_UPDATE_REQUESTED));
     expect_who(client, "(tls)");
@@ -485,7 +485,7 @@ static void only_a_single_cn_of_a_verified_certificate_is_a_name(void **state)
 static void removing_a_ca_ends_all_that_its_clients_have_open(void **state)
 {
     (void)state;
-    struct cert_expiry_report expiries[CERT_EXPIRY_SUBJECTS] = {0};
+    struct cert_expiry_report expiries[CERT_EXPIRY_SUBJECTS] = {};
     SSL *kept = prepare("alice");
     SSL *waiting = prepare("alice");
     SSL *streaming = prepare("alice");
@@ -495,7 +495,7 @@ static void removing_a_ca_ends_all_that_its_clients_have_open(void **state)
     send_text(waiting, GET("/wait"));
     send_text(streaming, GET("/silent"));
     await_count(&open_count, 2);
-    tls_rig_join("clients", "middle-ca.pem", NULL);
+    tls_rig_join("clients", "middle-ca.pem", nullptr);
     certificates_refresh(http->certificates, clock_wall_s() - 1, expiries);
     certificates_refresh(http->certificates, clock_wall_s(), expiries);
     await_count(&open_count, 0);
@@ -518,8 +518,8 @@ static int set_up(void **state)
     for (size_t i = 0; i < LARGE_BYTES; i += TEXT_BYTES / 4) {
         store_u64(large + i, i);
     }
-    tls_rig_issue("ca", "CA", NULL, 10);
-    tls_rig_issue("other-ca", "other CA", NULL, 10);
+    tls_rig_issue("ca", "CA", nullptr, 10);
+    tls_rig_issue("other-ca", "other CA", nullptr, 10);
     tls_rig_issue("middle-ca", "middle CA", "other-ca", 10);
     tls_rig_issue("alice", "alice", "ca", 10);
     tls_rig_issue("bob", "bob", "middle-ca", 10);

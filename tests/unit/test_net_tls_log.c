@@ -13,7 +13,7 @@ static int fail_often(int argc, char **argv)
 {
     (void)argc;
     (void)argv;
-    struct tls_log log = {0};
+    struct tls_log log = {};
     for (int i = 0; i < TLS_LOG_LINES + 100; i++) {
         tls_log_cause(&log, "127.0.0.2", TLS_CAUSE_TIMEOUT);
     }
@@ -28,7 +28,7 @@ static void each_cause_is_limited_alone_and_omitted_lines_are_counted(void **sta
     (void)state;
     static struct scratch_run run;
     size_t line_count = 0;
-    scratch_run(fail_often, (const char *const[]){NULL}, &run);
+    scratch_run(fail_often, (const char *const[]){nullptr}, &run);
     for (const char *at = run.err; *at != '\0'; at++) {
         line_count += *at == '\n' ? 1 : 0;
     }

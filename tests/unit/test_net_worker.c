@@ -114,7 +114,7 @@ static const struct http_reply *respond_later(void *worker)
         exchange->position = ++parked.count;
     }
     if (exchange->position > parked.woken_count) {
-        return NULL;
+        return nullptr;
     }
     bool is_heavy = exchange->position <= HEAVY_JOBS;
     (void)snprintf(exchange->text, sizeof exchange->text, "%s after %u",
@@ -144,7 +144,7 @@ static int start_with(const struct http_reply *(*responder)(void *worker),
                                           .plan = plan,
                                           .finish = finish};
     handler.respond = responder;
-    parked = (struct parked){0};
+    parked = (struct parked){};
     int exit_code = 0;
     struct error error;
     rig.settings = (struct settings){.node_count = 1,
@@ -153,10 +153,10 @@ static int start_with(const struct http_reply *(*responder)(void *worker),
     atomic_store(&finished_count, 0);
     atomic_store(&admitted_count, 0);
     rig.http = http_start(&rig.settings,
-                          &(struct http_fronts){.handler = &handler, .context = NULL},
+                          &(struct http_fronts){.handler = &handler, .context = nullptr},
                           &exit_code, &error);
     atomic_store(&server, rig.http);
-    return rig.http != NULL ? 0 : -1;
+    return rig.http != nullptr ? 0 : -1;
 }
 
 static int start(void **state)
@@ -189,7 +189,7 @@ static void expect(int client, const char *request, const char *text)
 static void await_finished(void)
 {
     for (int i = 0; i < RIG_PATIENCE_MS && atomic_load(&finished_count) == 0; i++) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     assert_int_equal(atomic_load(&finished_count), 1);
 }
@@ -270,7 +270,7 @@ static void expect_file_reply(int client, bool is_kept)
     assert_int_equal(poll(&polled, 1, RIG_PATIENCE_MS), 1);
     assert_true(read(client, text, sizeof text - 1) > 0);
     assert_non_null(strstr(text, "127.0.0.1 stranger whole"));
-    assert_int_equal(strstr(text, "Connection: close") == NULL, is_kept);
+    assert_int_equal(strstr(text, "Connection: close") == nullptr, is_kept);
 }
 
 static void expect_file(int client, bool is_kept)
@@ -364,5 +364,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             a_small_request_waits_for_one_heavy_job_not_for_all, start_one_worker, stop),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

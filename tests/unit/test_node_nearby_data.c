@@ -19,7 +19,7 @@ enum { TEXT_BYTES = 256 };
 static void make(const char *path)
 {
     char part[TEXT_BYTES];
-    for (const char *at = strchr(path, '/'); at != NULL; at = strchr(at + 1, '/')) {
+    for (const char *at = strchr(path, '/'); at != nullptr; at = strchr(at + 1, '/')) {
         (void)snprintf(part, sizeof part, "%.*s", (int)(at - path), path);
         (void)mkdir(part, 0700);
     }

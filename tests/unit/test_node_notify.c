@@ -49,7 +49,7 @@ static void an_abstract_address_gets_the_message(void **state)
 static void an_address_without_room_for_its_terminator_is_refused(void **state)
 {
     (void)state;
-    char name[sizeof((struct sockaddr_un){0}).sun_path + 1];
+    char name[sizeof((struct sockaddr_un){}).sun_path + 1];
     int handle = listen_at(sizeof name - 1, name);
     assert_false(send_to(name));
     assert_int_equal(close(handle), 0);
@@ -68,5 +68,5 @@ int main(void)
         cmocka_unit_test(an_address_without_room_for_its_terminator_is_refused),
         cmocka_unit_test(an_empty_variable_is_no_failure),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -16,7 +16,7 @@ static bool passes(const char *from, const char *to, uint32_t level)
 {
     struct realm sender;
     struct realm receiver;
-    struct error warning = {0};
+    struct error warning = {};
     realm_init(&sender, from);
     realm_init(&receiver, to);
     struct cs_view frame = realm_label_copy(&sender, level, view_of_text(FRAME));
@@ -69,7 +69,7 @@ static void founders_with_different_tokens_ignore_each_other(void **state)
     static const struct {
         const char *token;
         bool is_admitted;
-    } RECEIVERS[] = {{"etcd-cluster", true}, {"other", false}, {NULL, true}};
+    } RECEIVERS[] = {{"etcd-cluster", true}, {"other", false}, {nullptr, true}};
     struct realm sender;
     struct realm receiver;
     realm_init(&sender, "");
@@ -94,5 +94,5 @@ int main(void)
         cmocka_unit_test(a_founder_sends_no_label),
         cmocka_unit_test(short_frame_has_no_label),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -35,7 +35,7 @@ static char initial_cluster[128];
 static void write_file(const char *path, struct cs_view content)
 {
     FILE *stream = fopen(path, "w");
-    CHECK(stream != NULL);
+    CHECK(stream != nullptr);
     assert_int_equal(fwrite(content.data, 1, content.bytes, stream), content.bytes);
     assert_int_equal(fclose(stream), 0);
 }
@@ -234,7 +234,7 @@ static void a_refusal_that_reaches_nobody_has_the_advice_for_both_cases(void **s
 static void make_directories(const char *path)
 {
     char part[256];
-    for (const char *end = path; (end = strchr(end + 1, '/')) != NULL;) {
+    for (const char *end = path; (end = strchr(end + 1, '/')) != nullptr;) {
         (void)snprintf(part, sizeof part, "%.*s", (int)(end - path), path);
         (void)mkdir(part, 0700);
     }
@@ -243,16 +243,16 @@ static void make_directories(const char *path)
 /* Moves etcd's files to the directory for one start. `installer` is NULL if that must succeed. */
 static void start_in(const char *directory, const char *peer_url, const char *installer)
 {
-    struct as_etcd given = {0};
+    struct as_etcd given = {};
     char member[256];
     (void)snprintf(given.directory, sizeof given.directory, "%s", directory);
     (void)snprintf(given.peer_urls, sizeof given.peer_urls, "%s", peer_url);
     (void)snprintf(member, sizeof member, "%s/member", directory);
     make_directories(member);
     assert_int_equal(rename("member", member), 0);
-    assert_int_equal(prepare_as(given), installer != NULL ? ENGINE_EXIT_SETTINGS : 0);
-    assert_int_equal(rmdir(settings.data_directory), installer != NULL ? -1 : 0);
-    assert_true(installer == NULL || strstr(error.text, installer) != NULL);
+    assert_int_equal(prepare_as(given), installer != nullptr ? ENGINE_EXIT_SETTINGS : 0);
+    assert_int_equal(rmdir(settings.data_directory), installer != nullptr ? -1 : 0);
+    assert_true(installer == nullptr || strstr(error.text, installer) != nullptr);
     assert_int_equal(rename(member, "member"), 0);
 }
 
@@ -263,16 +263,16 @@ installers_that_need_etcds_files_are_refused_until_the_data_moves(void **state)
     const char *pod = "https://etcd-0.etcd-discovery.guest.svc:2380";
     write_etcd(1);
     start_in("./var/lib/rancher/rke2/server/db/etcd", "", "data-dir of RKE2");
-    start_in("./var/lib/rancher/rke2/server/db/renamed", "", NULL);
+    start_in("./var/lib/rancher/rke2/server/db/renamed", "", nullptr);
     start_in("./var/lib/data", pod, "data-dir of HyperShift");
-    start_in("./var/lib/data", "https://etcd-0.etcd.guest.svc:2380", NULL);
-    start_in("./var/lib/renamed", pod, NULL);
+    start_in("./var/lib/data", "https://etcd-0.etcd.guest.svc:2380", nullptr);
+    start_in("./var/lib/renamed", pod, nullptr);
     start_in("./var/lib/k0s/etcd", "", "data-dir of k0s");
     make_directories("./chosen/pki/etcd/");
-    start_in("./chosen/etcd", "", NULL);
+    start_in("./chosen/etcd", "", nullptr);
     write_file("chosen/pki/etcd/jwt.pub", view_of_text("key"));
     start_in("./chosen/etcd", "", "data-dir of k0s");
-    start_in("./chosen/renamed", "", NULL);
+    start_in("./chosen/renamed", "", nullptr);
 }
 
 static void raised_limits_are_refused_only_if_etcd_has_served_with_them(void **state)
@@ -297,7 +297,7 @@ static void raised_limits_are_refused_only_if_etcd_has_served_with_them(void **s
 static void an_empty_relative_directory_does_not_hide_data_of_another_image(void **state)
 {
     (void)state;
-    struct as_etcd given = {0};
+    struct as_etcd given = {};
     char here[512];
     assert_non_null(getcwd(here, sizeof here));
     (void)snprintf(given.directory, sizeof given.directory, "%s", here + 1);
@@ -320,12 +320,12 @@ static void *reply_once(void *router)
     int bytes = 0;
     do {
         bytes = zmq_recv(router, caller, sizeof caller, 0);
-    } while (bytes > 0 && zmq_recv(router, NULL, 0, 0) == 0);
+    } while (bytes > 0 && zmq_recv(router, nullptr, 0, 0) == 0);
     if (bytes > 0) {
         (void)zmq_send(router, caller, (size_t)bytes, ZMQ_SNDMORE);
         (void)zmq_send(router, reply, sizeof reply, 0);
     }
-    return NULL;
+    return nullptr;
 }
 
 static void a_refusal_advises_no_etcd_beside_a_member_that_has_finished(void **state)
@@ -345,10 +345,10 @@ static void a_refusal_advises_no_etcd_beside_a_member_that_has_finished(void **s
                    strchr(bound, ':'));
     write_etcd(1);
     write_database(2);
-    assert_int_equal(pthread_create(&thread, NULL, reply_once, router), 0);
+    assert_int_equal(pthread_create(&thread, nullptr, reply_once, router), 0);
     int code = prepare();
     initial_cluster[0] = '\0';
-    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(pthread_join(thread, nullptr), 0);
     assert_int_equal(zmq_close(router), 0);
     assert_int_equal(zmq_ctx_term(context), 0);
     assert_int_equal(code, ENGINE_EXIT_DAMAGED);

@@ -33,7 +33,7 @@ static struct error why;
 static struct kv *build(struct member member)
 {
     struct kv *kv = kv_new();
-    if (member.role != NULL) {
+    if (member.role != nullptr) {
         assert_int_equal(
             kv_import_role(kv, &(struct role){.name = view_of_text(member.role)}),
             AUTH_OK);
@@ -41,11 +41,11 @@ static struct kv *build(struct member member)
     kv_import_auth(kv, member.is_auth_enabled, member.auth_revision);
     if (member.ttl_ms != 0) {
         kv_import_lease(kv, &(struct kv_lease){LEASE, KV_LEASE_SHARED, member.ttl_ms,
-                                               member.ttl_ms + 1, 0, NULL});
+                                               member.ttl_ms + 1, 0, nullptr});
     }
     const struct kv_item item = {
         .key = view_of_text("k"),
-        .value = view_of_text(member.value != NULL ? member.value : "v"),
+        .value = view_of_text(member.value != nullptr ? member.value : "v"),
         .created_revision = 1,
         .modified_revision = member.modified,
         .version = member.version + 1,

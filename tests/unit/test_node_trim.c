@@ -18,7 +18,7 @@ static bool trims_with(struct trim *trim, uint32_t stranger_count, uint64_t now_
 static void it_trims_once_after_half_of_the_strangers_have_left(void **state)
 {
     (void)state;
-    struct trim trim = {0};
+    struct trim trim = {};
     assert_false(trims_with(&trim, MANY, 0));
     assert_false(trims_with(&trim, MANY / 2 + 1, 0));
     assert_false(trims_with(&trim, MANY / 2, LATE_MS));
@@ -31,7 +31,7 @@ static void it_trims_once_after_half_of_the_strangers_have_left(void **state)
 static void a_few_strangers_cause_no_trim(void **state)
 {
     (void)state;
-    struct trim trim = {0};
+    struct trim trim = {};
     assert_false(trims_with(&trim, TRIM_STRANGERS_MIN - 1, 0));
     assert_false(trims_with(&trim, 0, 0));
     assert_false(trims_with(&trim, 0, LATE_MS));
@@ -40,7 +40,7 @@ static void a_few_strangers_cause_no_trim(void **state)
 static void it_trims_once_when_the_process_is_idle_after_growth(void **state)
 {
     (void)state;
-    struct trim trim = {0};
+    struct trim trim = {};
     struct trim_usage usage = {.fault_count = TRIM_FAULTS_MIN, .cpu_ms = MANY};
     assert_false(trim_maybe(&trim, &usage, LATE_MS));
     usage.cpu_ms += TRIM_IDLE_CPU_MS + 1;
@@ -57,8 +57,8 @@ static void it_trims_once_when_the_process_is_idle_after_growth(void **state)
 static void a_busy_process_is_trimmed_periodically(void **state)
 {
     (void)state;
-    struct trim trim = {0};
-    struct trim_usage usage = {0};
+    struct trim trim = {};
+    struct trim_usage usage = {};
     uint32_t count = 0;
     for (uint64_t ms = LATE_MS; ms <= LATE_MS + 3 * TRIM_PERIOD_MS;
          ms += TRIM_IDLE_MS / 2) {
@@ -77,5 +77,5 @@ int main(void)
         cmocka_unit_test(it_trims_once_when_the_process_is_idle_after_growth),
         cmocka_unit_test(a_busy_process_is_trimmed_periodically),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

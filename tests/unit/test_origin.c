@@ -226,5 +226,5 @@ int main(void)
         cmocka_unit_test(the_id_of_an_empty_cluster_holds_its_first_revision),
         cmocka_unit_test(a_clock_before_the_release_is_not_set),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -31,5 +31,5 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_parent_and_its_child_each_get_their_own_pid),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -191,5 +191,5 @@ int main(void)
         TEST(a_changed_config_leaves_a_follower_adopted),
         TEST(a_stale_only_voter_that_goes_on_is_adopted),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

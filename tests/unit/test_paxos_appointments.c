@@ -58,7 +58,7 @@ static void a_member_counts_only_once_it_has_shown_the_same_founders(void **stat
     struct paxos_message prepare = paxos_rig_prepare(&rig, paxos_rig_ballot(ROUND, 1));
     paxos_rig_must_ignore(&rig, &prepare);
     struct paxos_message roster = roster_of(&rig, 1, original);
-    roster.ballot = (struct paxos_ballot){0}; // it abstains, and so halts no node
+    roster.ballot = (struct paxos_ballot){}; // it abstains, and so halts no node
     paxos_rig_receive(&rig, &roster);
     paxos_rig_must_ignore(&rig, &prepare);
     roster = roster_of(&rig, 1, rig.recovered.config);

@@ -67,7 +67,7 @@ static void post(struct world *world, const struct paxos_message *message)
     bool is_urgent = paxos_is_urgent(message);
     struct lane *lane = &world->lanes[message->from][message->to][is_urgent];
     struct packet *packet = calloc(1, sizeof *packet);
-    CHECK(packet != NULL);
+    CHECK(packet != nullptr);
     packet->message = *message;
     packet->first = 1 + (message->type == PAXOS_ACCEPT_SYNC ? message->accept_sync.from
                          : message->type == PAXOS_ACCEPT    ? message->accept.previous
@@ -75,23 +75,23 @@ static void post(struct world *world, const struct paxos_message *message)
                                                             : 0);
     packet->due_ms = world->now_ms + (is_far ? world->trial.trip_ms / 2 : 0);
     if (message->to == FAR && is_urgent) {
-        packet->due_ms += world->lanes[0][FAR][0].unsent != NULL ? QUEUED_MS : 0;
+        packet->due_ms += world->lanes[0][FAR][0].unsent != nullptr ? QUEUED_MS : 0;
     } else if (message->to == FAR) {
         packet->unsent_bytes = HEAD_BYTES;
         for (uint32_t i = 0; i < message->entry_count; i++) {
             packet->unsent_bytes +=
                 ENTRY_BYTES + world->log[packet->first + i].payload_bytes;
         }
-        lane->unsent = lane->unsent != NULL ? lane->unsent : packet;
+        lane->unsent = lane->unsent != nullptr ? lane->unsent : packet;
     }
-    *(lane->first == NULL ? &lane->first : &lane->last->next) = packet;
+    *(lane->first == nullptr ? &lane->first : &lane->last->next) = packet;
     lane->last = packet;
 }
 
 static void serve(struct world *world, const struct paxos_rig *rig)
 {
     const struct paxos_serve *asked = &rig->effects.serve;
-    struct paxos_message message = {0};
+    struct paxos_message message = {};
     uint64_t bytes = 0;
     paxos_stamp(rig->core, PAXOS_ENTRIES, asked->to, &message);
     message.ballot = asked->ballot;
@@ -138,7 +138,7 @@ static void step(struct world *world, uint32_t seat, struct paxos_event event)
 /* Returns the bytes that are left. */
 static uint64_t carry(struct world *world, struct lane *lane, uint64_t bytes)
 {
-    while (lane->unsent != NULL && bytes > 0) {
+    while (lane->unsent != nullptr && bytes > 0) {
         struct packet *packet = lane->unsent;
         uint64_t part = packet->unsent_bytes < bytes ? packet->unsent_bytes : bytes;
         bytes -= part;
@@ -152,7 +152,7 @@ static uint64_t carry(struct world *world, struct lane *lane, uint64_t bytes)
 
 static void deliver(struct world *world, struct lane *lane)
 {
-    while (lane->first != NULL && lane->first->unsent_bytes == 0 &&
+    while (lane->first != nullptr && lane->first->unsent_bytes == 0 &&
            lane->first->due_ms <= world->now_ms) {
         struct packet *packet = lane->first;
         lane->first = packet->next;
@@ -226,7 +226,7 @@ static void end(struct world *world)
 {
     for (uint32_t i = 0; i < SEATS * SEATS * 2; i++) {
         struct packet *packet = world->lanes[i / 2 / SEATS][i / 2 % SEATS][i % 2].first;
-        while (packet != NULL) {
+        while (packet != nullptr) {
             struct packet *next = packet->next;
             free(packet);
             packet = next;
@@ -311,5 +311,5 @@ int main(void)
         cmocka_unit_test(a_follower_catches_up_with_the_largest_values),
         cmocka_unit_test(a_follower_catches_up_with_values_of_mixed_sizes),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

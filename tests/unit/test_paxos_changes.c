@@ -381,5 +381,5 @@ int main(void)
         cmocka_unit_test(only_the_present_leader_gives_a_verdict),
         cmocka_unit_test(a_learner_with_another_log_does_not_stop_the_leader),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

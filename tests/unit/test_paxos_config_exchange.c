@@ -32,7 +32,7 @@ static uint32_t hear(struct paxos_rig *rig, struct paxos_message message)
 static void start_empty(struct paxos_rig *rig)
 {
     paxos_rig_init(rig, 0, 3);
-    rig->recovered = (struct paxos_recovered){0};
+    rig->recovered = (struct paxos_recovered){};
     rig->settings.joins = true;
     paxos_rig_start(rig);
 }
@@ -93,7 +93,7 @@ static void a_member_that_calls_but_does_not_respond_is_told_the_config(void **s
     paxos_rig_wait(&rig, (uint64_t)2 * rig.settings.stall_ms);
     (void)hear(&rig, paxos_rig_hello(&rig, 1));
     const struct paxos_message *reply = paxos_rig_sent_now(&rig, PAXOS_CONFIG, 1);
-    assert_true(reply != NULL && reply->config_message.is_reply == 1);
+    assert_true(reply != nullptr && reply->config_message.is_reply == 1);
     paxos_rig_fini(&rig);
 }
 
@@ -166,7 +166,7 @@ static void an_empty_directory_remembers_a_member_that_its_settings_lack(void **
     for (size_t i = 0; i < sizeof CASES / sizeof *CASES; i++) {
         struct paxos_rig rig;
         paxos_rig_init(&rig, 0, 3);
-        rig.recovered = (struct paxos_recovered){0};
+        rig.recovered = (struct paxos_recovered){};
         rig.settings.joins = true;
         memset(&rig.settings.names[3], 0, 4 * sizeof *rig.settings.names);
         paxos_rig_start(&rig);
@@ -361,5 +361,5 @@ int main(void)
         cmocka_unit_test(an_only_voter_that_missed_a_change_was_rolled_back),
         cmocka_unit_test(a_stray_learner_does_not_make_a_dead_voter_look_heard),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

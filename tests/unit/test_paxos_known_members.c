@@ -166,5 +166,5 @@ int main(void)
         cmocka_unit_test(a_later_config_gives_contacts_while_its_holder_is_heard),
         cmocka_unit_test(a_new_contact_inherits_nothing_from_its_seat),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

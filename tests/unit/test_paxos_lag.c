@@ -138,5 +138,5 @@ int main(void)
         TEST(a_follower_without_the_log_of_its_ballot_counts_no_quorum),
         TEST(a_read_round_is_a_proof_as_of_its_start),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

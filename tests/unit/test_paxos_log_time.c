@@ -110,7 +110,7 @@ static void time_without_a_quorum_does_not_count(void **state)
         nodes_run(nodes, 1200);
         nodes->filter = lose_all;
         nodes_run(nodes, outage_ms);
-        nodes->filter = NULL;
+        nodes->filter = nullptr;
         assert_in_range(await_expiry(nodes, leader) - sent_ms, TTL_MS + outage_ms,
                         TTL_MS + outage_ms + LENGTHENS_MS);
         nodes_free(&nodes);
@@ -157,5 +157,5 @@ int main(void)
         cmocka_unit_test(time_in_which_the_leader_stood_still_does_not_count),
         cmocka_unit_test(time_stops_while_only_heartbeats_are_answered),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -30,7 +30,7 @@ static void expect(uint64_t ticket, uint64_t ms, enum cs_status status, const ch
 {
     const struct nodes_answer *answer = nodes_await(nodes, ticket, ms);
     const char *text = (const char *)answer->value.data;
-    if (answer->reply.result.status != status || strstr(text, part) == NULL) {
+    if (answer->reply.result.status != status || strstr(text, part) == nullptr) {
         fail_msg("expected %s with \"%s\", got %s: %s", status_word(status), part,
                  status_word(answer->reply.result.status), text);
     }
@@ -149,7 +149,7 @@ static void a_change_waits_for_a_new_heartbeat(void **state)
     fill_disk();
     uint64_t removal = order(0, OP_MEMBER_REMOVE, "n2");
     nodes_run(nodes, 50);
-    nodes->filter = NULL;
+    nodes->filter = nullptr;
     expect(removal, TIMEOUT_MS, CS_CHANGE_REFUSED, "n3 has a full disk");
     nodes_free(&nodes);
 }
@@ -254,5 +254,5 @@ int main(void)
         cmocka_unit_test(an_unfit_voter_does_not_become_the_leader),
         cmocka_unit_test(a_log_that_grows_too_slowly_lags),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -222,5 +222,5 @@ int main(void)
         TEST(a_long_stall_time_keeps_the_relays),
         TEST(a_follower_notices_a_silent_peer_within_1200_ms),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

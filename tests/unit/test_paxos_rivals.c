@@ -50,8 +50,8 @@ static void prepare(uint64_t boot)
 /* Waits for the next heartbeat to seat 1, and returns the reply of its known process. */
 static struct paxos_message next_heartbeat_reply(void)
 {
-    const struct paxos_message *heartbeat = NULL;
-    while (heartbeat == NULL) {
+    const struct paxos_message *heartbeat = nullptr;
+    while (heartbeat == nullptr) {
         paxos_rig_tick(&rig);
         heartbeat = paxos_rig_sent_now(&rig, PAXOS_HEARTBEAT, 1);
     }
@@ -244,7 +244,7 @@ static bool fetches_from_learner(uint32_t abstains)
     bool fetches = false;
     for (uint32_t round = 0; round < 8 && !fetches; round++) {
         struct paxos_message reply = next_heartbeat_reply();
-        fetches = paxos_rig_sent_now(&rig, PAXOS_FETCH, 1) != NULL;
+        fetches = paxos_rig_sent_now(&rig, PAXOS_FETCH, 1) != nullptr;
         reply.heartbeat_reply.durable = reply.heartbeat_reply.decided = 7;
         reply.heartbeat_reply.recovering = reply.heartbeat_reply.abstains = abstains;
         paxos_rig_receive(&rig, &reply);
@@ -275,5 +275,5 @@ int main(void)
         TEST(config_of_a_stranger_counts_only_without_a_quorum),
         TEST(entries_of_a_learner_are_fetched_only_once_it_has_the_leaders_log),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -34,7 +34,7 @@ static void watch(void *context, const struct paxos_event *event)
 {
     struct world *world = context;
     const struct paxos_effects *effects = &world->rig.effects;
-    for (uint32_t i = 0; event != NULL && i < effects->now_count; i++) {
+    for (uint32_t i = 0; event != nullptr && i < effects->now_count; i++) {
         const struct paxos_message *message = &effects->messages_now[i];
         if (message->to != LEADER) {
             continue;
@@ -472,5 +472,5 @@ int main(void)
         cmocka_unit_test(a_candidate_gives_up_only_once_on_entries_in_flight),
         cmocka_unit_test(the_later_a_candidate_has_stalled_the_longer_it_yields),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -44,7 +44,7 @@ static void pass(struct cluster *cluster, uint32_t ms)
         paxos_rig_step(rig, &(struct paxos_event){.type = PAXOS_EVENT_TICK});
         cluster->has_handed_over |= paxos_rig_has_traced(rig, PAXOS_TRACE_HANDOVER);
         const struct paxos_message *asked = paxos_rig_sent_now(rig, PAXOS_HEARTBEAT, 1);
-        if (asked != NULL && paxos_is_urgent(asked)) {
+        if (asked != nullptr && paxos_is_urgent(asked)) {
             answer(cluster, asked->heartbeat.round);
         }
     }
@@ -82,7 +82,7 @@ static void acknowledge(struct cluster *cluster, cs_slot slot)
 static int set_up(void **state)
 {
     static struct cluster cluster;
-    cluster = (struct cluster){0};
+    cluster = (struct cluster){};
     paxos_rig_make_leader(&cluster.rig);
     acknowledge(&cluster, 0);
     report(&cluster, FAST_US, FAST_US);
@@ -252,7 +252,7 @@ static void a_slow_disk_is_worth_a_warning_until_it_is_fast_or_idle(void **state
 /* Seat 2 has taken over, and writes its promise. True if seat 0 then stores the same. */
 static bool anticipates(uint32_t disk_us)
 {
-    struct cluster cluster = {0};
+    struct cluster cluster = {};
     struct paxos_rig *rig = &cluster.rig;
     struct paxos_ballot ballot = paxos_rig_ballot(1, 2);
     paxos_rig_make(rig);
@@ -279,7 +279,7 @@ static void a_promise_is_stored_while_the_prepare_waits_for_a_slow_disk(void **s
 /* Seats 1 and 2 are unhappy, and never take over. */
 static uint32_t measure_takeover_ms(uint64_t sync_ms)
 {
-    struct cluster cluster = {0};
+    struct cluster cluster = {};
     uint32_t ms = 0;
     paxos_rig_make(&cluster.rig);
     finish_sync(&cluster, sync_ms);
@@ -301,7 +301,7 @@ static void on_slow_disks_higher_seats_get_a_head_start(void **state)
 /* Seat 0 has a slow disk, and asks seat 2 in vain for the best log. */
 static uint32_t measure_fetch_ms(uint32_t silent_seat)
 {
-    struct cluster cluster = {0};
+    struct cluster cluster = {};
     struct paxos_rig *rig = &cluster.rig;
     paxos_rig_make_preparing(rig);
     finish_sync(&cluster, 500);
@@ -350,5 +350,5 @@ int main(void)
         cmocka_unit_test(
             a_slow_candidate_does_not_wait_long_for_the_log_of_a_silent_node),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -18,7 +18,7 @@ static void await_round(void)
 {
     do {
         paxos_rig_tick(&rig);
-    } while (paxos_rig_sent_now(&rig, PAXOS_HEARTBEAT, 1) == NULL);
+    } while (paxos_rig_sent_now(&rig, PAXOS_HEARTBEAT, 1) == nullptr);
 }
 
 /* The seats of this mask reply to the round that has just begun. */
@@ -75,8 +75,8 @@ an_idle_follower_asks_its_leader_each_second_and_all_within_three(void **state)
     for (int i = 0; i < 30; i++) {
         assert_in_range(time_round_ms(LEADER | OTHER), 1, 999);
         assert_in_range(rig.now_ms - asked_ms, 1, 2999);
-        asked_ms =
-            paxos_rig_sent_now(&rig, PAXOS_HEARTBEAT, 2) != NULL ? rig.now_ms : asked_ms;
+        asked_ms = paxos_rig_sent_now(&rig, PAXOS_HEARTBEAT, 2) != nullptr ? rig.now_ms
+                                                                           : asked_ms;
     }
 }
 
@@ -115,5 +115,5 @@ int main(void)
         TEST(a_round_waits_briefly_for_a_node_that_it_does_not_need),
         TEST(voters_that_fall_silent_together_are_no_minority),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -47,7 +47,7 @@ static void propose_for(struct paxos_rig *rig, uint32_t seat)
 static cs_slot vote_sent_to(const struct paxos_rig *rig, uint32_t seat)
 {
     const struct paxos_message *vote = paxos_rig_sent_now(rig, PAXOS_ACCEPTED, seat);
-    return vote != NULL ? vote->accepted.durable : 0;
+    return vote != nullptr ? vote->accepted.durable : 0;
 }
 
 /* Stores a write of that follower's client. True if the follower gets a vote for it. */
@@ -300,5 +300,5 @@ int main(void)
         cmocka_unit_test(a_vote_ends_only_its_request_and_only_when_it_is_decided),
         cmocka_unit_test(heartbeats_prove_no_state_below_the_highest_vote),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -102,7 +102,7 @@ static int end(void **state)
     (void)state;
     nodes_free(&rig.nodes);
     buffer_fini(&rig.last_sent);
-    rig = (struct rig){0};
+    rig = (struct rig){};
     return 0;
 }
 
@@ -119,7 +119,7 @@ static const char *page(uint32_t seat, uint32_t operation)
 static void expect(uint32_t seat, uint32_t operation, const char *text)
 {
     const char *got = page(seat, operation);
-    if (strstr(got, text) == NULL) {
+    if (strstr(got, text) == nullptr) {
         fail_msg("%s is not in %s", text,
                  operation == OP_STATUS ? strstr(got, "\"quorum") : got);
     }
@@ -433,7 +433,7 @@ static void the_newest_backup_ages_on_all_nodes(void **state)
     peer_reports_note_backup(&service_of(0)->peer_reports);
     nodes_run(rig.nodes, 500);
     struct cs_buffer late = rig.last_sent;
-    rig.last_sent = (struct cs_buffer){0};
+    rig.last_sent = (struct cs_buffer){};
     nodes_run(rig.nodes, 5000);
     nodes_deliver(rig.nodes, 1, view_of_buffer(&late));
     buffer_fini(&late);
@@ -551,7 +551,7 @@ static void a_late_report_is_no_wrong_clock(void **state)
     (void)state;
     start(3);
     struct cs_buffer late = rig.last_sent;
-    rig.last_sent = (struct cs_buffer){0};
+    rig.last_sent = (struct cs_buffer){};
     nodes_run(rig.nodes, 5000);
     nodes_deliver(rig.nodes, 1, view_of_buffer(&late));
     expect(1, OP_STATUS, HEALTHY);
@@ -577,8 +577,8 @@ static void the_largest_report_fits_a_small_frame(void **state)
     report.release[sizeof report.release - 1] = '\0';
     report.obstacle[sizeof report.obstacle - 1] = '\0';
     report.warnings[sizeof report.warnings - 1] = '\0';
-    struct cs_buffer body = {0};
-    struct cs_buffer frame = {0};
+    struct cs_buffer body = {};
+    struct cs_buffer frame = {};
     node_report_pack(&body, &report);
     wire_pack_renewed(&frame,
                       &(struct wire_renewed){.cluster_id = {UINT64_MAX, UINT64_MAX},
@@ -599,7 +599,7 @@ static void too_many_warnings_are_cut_between_kinds(void **state)
     (void)state;
     start(3);
     static const char WARNING[] = "certificate\0it expires";
-    struct cs_buffer warnings = {0};
+    struct cs_buffer warnings = {};
     for (int i = 0; i < 40; i++) {
         buffer_append(&warnings, WARNING, sizeof WARNING);
     }
@@ -646,5 +646,5 @@ int main(void)
         cmocka_unit_test(the_largest_report_fits_a_small_frame),
         cmocka_unit_test_teardown(too_many_warnings_are_cut_between_kinds, end),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

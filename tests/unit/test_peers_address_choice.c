@@ -28,7 +28,7 @@ static struct in6_addr ip_of(uint8_t host)
 /* Each digit is a host. */
 static void set_name(const char *hosts)
 {
-    struct address_list list = {0};
+    struct address_list list = {};
     for (; hosts[list.count] != '\0'; list.count++) {
         list.ips[list.count] = ip_of((uint8_t)(hosts[list.count] - '0'));
     }
@@ -187,7 +187,7 @@ static void all_sources_at_their_limits_fit(void **state)
     for (int round = 0; round < 200; round++, now_ms += ADDRESS_CHOICE_CONNECT_MS) {
         for (int source = ADDRESS_CHOICE_NAME; source <= ADDRESS_CHOICE_NAME_REST;
              source++) {
-            struct address_list list = {0};
+            struct address_list list = {};
             while (list.count < ADDRESS_LIST_MAX) {
                 list.ips[list.count++] = ip_of(host++);
             }
@@ -221,5 +221,5 @@ int main(void)
         cmocka_unit_test_setup(each_stranger_is_news_once, set_up),
         cmocka_unit_test_setup(all_sources_at_their_limits_fit, set_up),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -63,12 +63,12 @@ static int set_up(void **state)
 
 static void stop(struct node *node)
 {
-    if (node->context != NULL) {
+    if (node->context != nullptr) {
         peers_close(&node->peers);
         zap_close(&node->zap);
         keyring_close(&node->keyring);
         (void)zmq_ctx_term(node->context);
-        node->context = NULL;
+        node->context = nullptr;
     }
 }
 
@@ -84,7 +84,7 @@ static int tear_down(void **state)
 static void start(struct world *world, uint32_t seat, enum mode mode, const char *secrets)
 {
     struct node *node = &world->nodes[seat];
-    struct error error = {0};
+    struct error error = {};
     stop(node);
     node->context = zmq_ctx_new();
     node->zap = zap_open(node->context, &error);
@@ -130,7 +130,7 @@ static void turn(struct world *world, uint64_t deadline_ms)
     assert_false(is_late);
     for (uint32_t seat = 0; seat < 2; seat++) {
         struct node *node = &world->nodes[seat];
-        struct cs_view frame = {0};
+        struct cs_view frame = {};
         uint32_t lost = 0;
         zap_receive(node->zap, now_ms());
         while (peers_receive(node->peers, &frame)) {
@@ -141,7 +141,7 @@ static void turn(struct world *world, uint64_t deadline_ms)
         }
         peers_reconnect(node->peers, now_ms());
     }
-    (void)zmq_poll(NULL, 0, 1);
+    (void)zmq_poll(nullptr, 0, 1);
 }
 
 /* Sends until a frame arrives. Its size differs from that of all earlier ones. */
@@ -168,9 +168,9 @@ static void expect_refusal(struct world *world, uint32_t from, const char *words
 {
     uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
     const struct cs_view refused = view_of_text("no"); // shorter than all other frames
-    struct error why = {0};
+    struct error why = {};
     world->nodes[1 - from].last_bytes = 0;
-    while (strstr(why.text, words) == NULL) {
+    while (strstr(why.text, words) == nullptr) {
         peers_send(world->nodes[from].peers, 1 - from, refused);
         turn(world, deadline_ms);
         assert_int_not_equal(world->nodes[1 - from].last_bytes, refused.bytes);
@@ -202,7 +202,7 @@ static void the_largest_frame_arrives_encrypted(void **state)
 static void a_wrong_secret_is_explained_until_it_is_replaced(void **state)
 {
     struct world *world = *state;
-    struct error why = {0};
+    struct error why = {};
     start(world, 0, SECURE, OLD);
     start(world, 1, SECURE, NEW);
     expect_refusal(world, 0, "n1 refuses the handshake: it has another secret");
@@ -238,7 +238,7 @@ is_admitted(struct world *world, const uint8_t *server_key, struct curve_pair ow
            zmq_recv(denials, event, sizeof event, ZMQ_DONTWAIT) < 0) {
         turn(world, deadline_ms);
     }
-    (void)zmq_socket_monitor(dealer, NULL, 0);
+    (void)zmq_socket_monitor(dealer, nullptr, 0);
     (void)zmq_close(dealer);
     (void)zmq_close(denials);
     (void)zmq_ctx_term(context);
@@ -263,7 +263,7 @@ static void a_secure_node_neither_dials_nor_accepts_plain(void **state)
 {
     struct world *world = *state;
     start(world, 0, SECURE, OLD);
-    start(world, 1, OPEN, NULL);
+    start(world, 1, OPEN, nullptr);
     expect_refusal(world, 0, "no secret");
     expect_refusal(world, 1, "this node has no secret");
     start(world, 1, SECURE, OLD);
@@ -336,7 +336,7 @@ static void fill_queue(struct world *world)
 static void queued_frames_of_a_dropped_line_do_not_count(void **state)
 {
     struct world *world = *state;
-    struct cs_view frame = {0};
+    struct cs_view frame = {};
     start(world, 0, SECURE, OLD);
     start(world, 1, SECURE, OLD);
     deliver_both_ways(world);

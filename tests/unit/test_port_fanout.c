@@ -34,11 +34,11 @@ static int set_up(void **state)
     rig.router = zmq_socket(rig.context, ZMQ_ROUTER);
     assert_int_equal(zmq_bind(rig.router, ENDPOINT), 0);
     clients_init(&rig.clients, false);
-    mux_socket_init(&rig.muxes[0], -1, NULL);
-    mux_socket_init(&rig.muxes[1], -1, NULL);
+    mux_socket_init(&rig.muxes[0], -1, nullptr);
+    mux_socket_init(&rig.muxes[1], -1, nullptr);
     for (int i = 0; i < LANES; i++) {
         uint8_t name[32];
-        mux_stream_open(&rig.lanes[i], &rig.muxes[i % 2], wake, NULL);
+        mux_stream_open(&rig.lanes[i], &rig.muxes[i % 2], wake, nullptr);
         assert_true(
             mux_stream_send(&rig.lanes[i], rig.context, ENDPOINT, view_of_text("?")));
         size_t bytes = (size_t)zmq_recv(rig.router, name, 16, 0);
@@ -140,5 +140,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_event_is_unread_until_its_own_lane_drops_it,
                                         set_up, tear_down),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -19,12 +19,12 @@ static size_t gap_count;
 
 static size_t *count_of(const struct chunked_pack_gap *gap)
 {
-    return gap->deletion != NULL ? &gap->deletion->n_prev_kvs : &gap->range->n_kvs;
+    return gap->deletion != nullptr ? &gap->deletion->n_prev_kvs : &gap->range->n_kvs;
 }
 
 static Pb__KeyValue **pairs_of(const struct chunked_pack_gap *gap)
 {
-    return gap->deletion != NULL ? gap->deletion->prev_kvs : gap->range->kvs;
+    return gap->deletion != nullptr ? gap->deletion->prev_kvs : gap->range->kvs;
 }
 
 /* Also gives each pair a key, as every stored one has. */
@@ -61,8 +61,8 @@ static void put_in_parts(struct cs_buffer *out,
                          enum chunked_pack_format format,
                          const ProtobufCMessage *message)
 {
-    Pb__RangeResponse whole[GAPS_MAX] = {0};
-    struct cs_buffer frame = {0};
+    Pb__RangeResponse whole[GAPS_MAX] = {};
+    struct cs_buffer frame = {};
     size_t offset = 0;
     for (size_t i = 0; i < gap_count; i++) {
         whole[i].kvs = pairs_of(&gaps[i]);
@@ -82,7 +82,7 @@ static void put_in_parts(struct cs_buffer *out,
             Pb__RangeResponse pairs = PB__RANGE_RESPONSE__INIT;
             pairs.n_kvs = 1;
             pairs.kvs = &whole[i].kvs[k];
-            (gaps[i].deletion != NULL
+            (gaps[i].deletion != nullptr
                  ? chunked_pack_put_previous
                  : chunked_pack_put_pairs)(out, format, &pairs, k == 0);
         }
@@ -99,8 +99,8 @@ static void the_parts_equal_the_whole_message(void **state)
     for (unsigned i = 0; i < 2000; i++) {
         enum chunked_pack_format format =
             i % 2 == 0 ? CHUNKED_PACK_PROTOBUF : CHUNKED_PACK_JSON;
-        struct cs_buffer whole = {0};
-        struct cs_buffer parts = {0};
+        struct cs_buffer whole = {};
+        struct cs_buffer parts = {};
         struct json json = json_over(&whole);
         seed = i;
         gap_count = 0;
@@ -112,7 +112,7 @@ static void the_parts_equal_the_whole_message(void **state)
                          &arena);
         choose_gaps(message);
         if (format == CHUNKED_PACK_JSON) {
-            json_put_message(&json, NULL, message);
+            json_put_message(&json, nullptr, message);
         } else {
             message_pack(&whole, message);
         }
@@ -128,5 +128,5 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_parts_equal_the_whole_message)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -15,16 +15,16 @@ static const char *convert(const ProtobufCMessageDescriptor *type, const char *t
 {
     static struct cs_buffer out;
     static struct error error;
-    struct arena arena = {0};
+    struct arena arena = {};
     struct cs_view rest = view_of_text(text);
     struct json json = json_over(&out);
     const ProtobufCMessage *message = json_take_message(type, &rest, &arena, &error);
     out.bytes = 0;
-    json_put_message(&json, NULL, message);
+    json_put_message(&json, nullptr, message);
     buffer_append(&out, rest.data, rest.bytes);
     buffer_append(&out, "", 1);
     arena_fini(&arena);
-    return message != NULL ? (const char *)out.data : error.text;
+    return message != nullptr ? (const char *)out.data : error.text;
 }
 
 static void every_accepted_form_is_written_as_etcd_writes_it(void **state)
@@ -137,7 +137,7 @@ static void a_number_is_accepted_unless_it_may_have_been_rounded(void **state)
         {"18446744073709551616", "an integer"},
     };
     for (size_t i = 0; i < 2 * (sizeof cases / sizeof *cases); i++) {
-        struct error text = {0};
+        struct error text = {};
         const char *quote = i % 2 == 0 ? "" : "\"";
         (void)error_set(&text, "{\"ID\":%s%s%s}", quote, cases[i / 2][0], quote);
         assert_non_null(strstr(convert(TYPE(lease), text.text), cases[i / 2][1]));
@@ -150,7 +150,7 @@ static bool is_too_large(const char *head,
                          int count,
                          const char *tail)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     text_append(&text, head);
     for (int i = 0; i < 2 * count; i++) {
         text_append(&text, i < count ? opening : closing);
@@ -158,7 +158,7 @@ static bool is_too_large(const char *head,
     buffer_append(&text, tail, strlen(tail) + 1);
     const char *result = convert(TYPE(txn_request), (const char *)text.data);
     buffer_fini(&text);
-    assert_true(result[0] == '{' || strstr(result, "levels or") != NULL);
+    assert_true(result[0] == '{' || strstr(result, "levels or") != nullptr);
     return result[0] != '{';
 }
 
@@ -179,5 +179,5 @@ int main(void)
         cmocka_unit_test(a_number_is_accepted_unless_it_may_have_been_rounded),
         cmocka_unit_test(depth_and_parts_are_bounded),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -27,7 +27,7 @@ static int release(void **state)
 /* Makes the bytes a field of another message, `count` times. */
 static void wrap(uint8_t field, size_t count)
 {
-    struct cs_buffer outer = {0};
+    struct cs_buffer outer = {};
     for (size_t i = 0; i < count; i++) {
         protobuf_put_bytes(&outer, field, view_of_buffer(&bytes));
     }
@@ -47,10 +47,10 @@ static void *unpack_on_small_stack(void)
 {
     pthread_t thread;
     pthread_attr_t attributes;
-    void *message = NULL;
+    void *message = nullptr;
     assert_int_equal(pthread_attr_init(&attributes), 0);
     assert_int_equal(pthread_attr_setstacksize(&attributes, STACK_BYTES), 0);
-    assert_int_equal(pthread_create(&thread, &attributes, unpack, NULL), 0);
+    assert_int_equal(pthread_create(&thread, &attributes, unpack, nullptr), 0);
     assert_int_equal(pthread_join(thread, &message), 0);
     assert_int_equal(pthread_attr_destroy(&attributes), 0);
     return message;
@@ -74,10 +74,10 @@ static void many_small_fields_take_bounded_memory(void **state)
 {
     (void)state;
     wrap(1, MESSAGE_FIELDS_MAX); // compares, the largest element
-    assert_non_null(unpack(NULL));
+    assert_non_null(unpack(nullptr));
     assert_in_range(arena.bytes, 1, 200 * MESSAGE_FIELDS_MAX);
     buffer_append(&bytes, "\x78\x01", 2); // an unknown field
-    assert_null(unpack(NULL));
+    assert_null(unpack(nullptr));
     assert_string_equal(error.text, "the message has more than 65536 fields");
     assert_int_equal(arena.bytes, 0);
 }
@@ -85,19 +85,19 @@ static void many_small_fields_take_bounded_memory(void **state)
 static void a_wide_txn_packs_to_the_same_bytes_and_no_cut_of_it_unpacks(void **state)
 {
     (void)state;
-    struct cs_buffer again = {0};
+    struct cs_buffer again = {};
     buffer_append(&bytes, "\x0a\x01k\x12\x01v\x18\x07", 8); // key, value, lease
     wrap(STEP_PUT, 1);
     wrap(SUCCESS, 64);
     wrap(STEP_TXN, 1);
     wrap(SUCCESS, 64);
-    const ProtobufCMessage *message = unpack(NULL);
+    const ProtobufCMessage *message = unpack(nullptr);
     assert_non_null(message);
     message_pack(&again, message);
     assert_int_equal(view_compare(view_of_buffer(&again), view_of_buffer(&bytes)), 0);
     buffer_fini(&again);
     for (bytes.bytes = bytes.bytes / 64 - 1; bytes.bytes > 0; bytes.bytes--) {
-        assert_null(unpack(NULL));
+        assert_null(unpack(nullptr));
         assert_string_equal(error.text, "the message is not a valid TxnRequest");
     }
 }
@@ -145,7 +145,7 @@ static void frequent_responses_have_the_bytes_of_protobuf_c(void **state)
         // Few random ones take the fast path, which is only for events.
         watch->created = watch->canceled = false;
         watch->compact_revision = 0;
-        watch->cancel_reason = NULL;
+        watch->cancel_reason = nullptr;
         assert_packs_like_the_library(&watch->base);
         (void)release(state);
     }
@@ -179,5 +179,5 @@ int main(void)
         cmocka_unit_test_teardown(pieces_of_an_arena_are_aligned_zeroed_and_apart,
                                   release),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

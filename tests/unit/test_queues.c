@@ -75,12 +75,12 @@ static void write_key(uint32_t operation, uint32_t value)
 static size_t serve(bool is_prefix)
 {
     struct queue *queue = queues_find(&queues, view_of_text("k"), is_prefix);
-    struct waiter *waiter = NULL;
+    struct waiter *waiter = nullptr;
     queue_note_change(queue);
     while (queue_unblock(queue, kv)) {
         steps++;
     }
-    while ((waiter = queue_first_ready(queue)) != NULL) {
+    while ((waiter = queue_first_ready(queue)) != nullptr) {
         struct kv_obstacle obstacle;
         steps++;
         if (!conditions_find_obstacle(kv, &conditions[waiter - waiters], 1, &obstacle)) {
@@ -105,7 +105,7 @@ static void the_oldest_write_whose_condition_holds_is_found(void **state)
     enum { COUNT = 60, OPERANDS = 12 };
     for (uint32_t round = 0; round < 5000; round++) {
         for (uint32_t i = 0; i < COUNT; i++) {
-            if (waiters[i].group == NULL &&
+            if (waiters[i].group == nullptr &&
                 (round == 0 || draw(20) == 0 || i == COUNT - 1)) {
                 add(i, draw(2) == 0 ? CONDITION_VALUE : CONDITION_VERSION,
                     RELATION_EQUAL + draw(4), draw(OPERANDS));
@@ -114,7 +114,7 @@ static void the_oldest_write_whose_condition_holds_is_found(void **state)
         write_key(draw(8) == 0 ? OP_DELETE : OP_PUT, draw(OPERANDS));
         size_t oldest = 0;
         while (oldest < COUNT &&
-               (waiters[oldest].group == NULL || !kv_holds(kv, &conditions[oldest]))) {
+               (waiters[oldest].group == nullptr || !kv_holds(kv, &conditions[oldest]))) {
             oldest++;
         }
         assert_int_equal(serve(false), oldest < COUNT ? oldest : WRITES);
@@ -200,5 +200,5 @@ int main(void)
         ON_STATE(ranges_with_one_prefix_are_judged_separately),
         ON_STATE(equal_conditions_are_judged_once),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

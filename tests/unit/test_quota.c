@@ -98,5 +98,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(old_entries_remove_any_number_of_owned_keys,
                                         start, stop),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -73,5 +73,5 @@ int main(void)
         cmocka_unit_test(the_range_of_a_prefix_has_that_prefix),
         cmocka_unit_test(every_key_of_a_range_has_its_common_prefix),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

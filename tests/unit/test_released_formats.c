@@ -111,7 +111,7 @@ static enum cs_status apply_slot(const char *name, struct cs_view payload)
 
 static void raise_level(uint32_t level)
 {
-    struct cs_buffer payload = {0};
+    struct cs_buffer payload = {};
     level_pack(&payload, level);
     (void)apply_slot("level", view_of_buffer(&payload));
     assert_int_equal(kv_level(samples.kv), level);
@@ -123,8 +123,8 @@ static void apply(const char *name, enum cs_status status, struct command comman
     const struct command_origin origin = {.member_index = 2,
                                           .boot = 3,
                                           .request_id = 500};
-    struct cs_buffer packed = {0};
-    struct batch_builder batch = {0};
+    struct cs_buffer packed = {};
+    struct batch_builder batch = {};
     command_pack(&packed, &command);
     batch_start(&batch);
     batch_append(&batch, &origin, view_of_buffer(&packed));
@@ -159,7 +159,7 @@ static void apply_txn(const char *name,
         samples.steps |= bit(steps[i].number);
         samples.flags |= steps[i].flags;
     }
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     branches_pack(&packed, &(struct branches){.count = COUNT(sizes),
                                               .sizes = sizes,
                                               .conditions = all,
@@ -234,8 +234,8 @@ static void write_branches(void)
 
 static void add_user(const char *name, struct user user)
 {
-    struct cs_buffer value = {0};
-    memset(user.digests.hash, strchr(name, '/') != NULL ? '/' : name[0],
+    struct cs_buffer value = {};
+    memset(user.digests.hash, strchr(name, '/') != nullptr ? '/' : name[0],
            sizeof user.digests.hash);
     memset(user.digests.key, user.is_https_only ? 0 : name[0] + 1,
            sizeof user.digests.key);
@@ -398,7 +398,7 @@ static void note_record(const struct state_record *record)
 /* Prints the records of the state, and continues with the state that they load as. */
 static void save(void)
 {
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     save_records(samples.kv, &records);
     struct state_record record;
     for (struct cs_view rest = view_of_buffer(&records), before = rest;
@@ -412,10 +412,10 @@ static void save(void)
     struct kv_load *load = kv_load_begin();
     (void)kv_load_records(load, view_of_buffer(&records));
     const char *error = kv_load_end(&load, &samples.kv);
-    if (error != NULL) {
+    if (error != nullptr) {
         fail_msg("the records do not load: %s", error);
     }
-    struct cs_buffer again = {0};
+    struct cs_buffer again = {};
     save_records(samples.kv, &again);
     assert_int_equal(view_compare(view_of_buffer(&again), view_of_buffer(&records)), 0);
     buffer_fini(&again);
@@ -432,7 +432,7 @@ static void write_guards(void)
                                       {.number = OP_PUT, .key = TEXT("failed")}};
     const struct branch_size sizes[] = {{1, 0}, {0, 1}, {0, 1}};
     const struct guard guards[] = {{0, false}, {1, true}, {1, false}};
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     branches_pack(&packed, &(struct branches){.count = COUNT(sizes),
                                               .sizes = sizes,
                                               .guards = guards,
@@ -455,7 +455,7 @@ static void write_members(void)
                      .name = TEXT("m1"),
                      .peer_urls = TEXT("http://a:2380"),
                      .client_urls = TEXT("http://a:2379")}}};
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     entry_change_pack(&value, &change);
     APPLY("member_entry", CS_OK,
           .op = {.number = OP_MEMBER_ENTRY, .value = view_of_buffer(&value)});
@@ -465,7 +465,7 @@ static void write_members(void)
 
 static void change_auth(struct auth_change change)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     auth_change_pack(&value, &change);
     APPLY(auth_action_word(change.action), CS_OK,
           .op = {.number = OP_AUTH_CHANGE, .value = view_of_buffer(&value)},
@@ -514,7 +514,7 @@ static void write_level_6(void)
 {
     static const char long_key[LIMIT_SHORT_KEY_BYTES + 1] = "long";
     struct user user = {.is_monitor = true, .replaces = true};
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     memset(&user.digests, 'r', sizeof user.digests);
     user_pack(&value, &user);
     APPLY("token_add-replace", CS_UPDATED,
@@ -548,8 +548,8 @@ print_numbers(uint32_t status, uint32_t statuses, uint32_t cause, uint32_t cause
 
 static void write_token_terms(void)
 {
-    struct cs_buffer change = {0};
-    struct cs_buffer uses = {0};
+    struct cs_buffer change = {};
+    struct cs_buffer uses = {};
     const struct user stamped = {.created_ms = 1800000000000,
                                  .created_by = TEXT("root@::1")};
     struct user parent = stamped;
@@ -576,7 +576,7 @@ static void write_token_terms(void)
 /* The logged bytes contain the fingerprint, so they pin its formula. */
 static void write_conditional_change(void)
 {
-    struct cs_buffer change = {0};
+    struct cs_buffer change = {};
     const struct user *pay = kv_user_by_name(samples.kv, view_of_text("pay"));
     user_pack_change(&change,
                      &(struct user){.given = USER_QUOTA,
@@ -718,9 +718,9 @@ static void bytes_and_digests_are_the_released_ones(void **state)
     (void)state;
     static char line[TEXT_BYTES_MAX];
     FILE *file = fopen(PATH, "r");
-    CHECK(file != NULL);
+    CHECK(file != nullptr);
     const char *made = samples.text;
-    for (; fgets(line, sizeof line, file) != NULL; made += strlen(line)) {
+    for (; fgets(line, sizeof line, file) != nullptr; made += strlen(line)) {
         if (strncmp(made, line, strlen(line)) != 0) {
             fail_msg("%s has\n%sbut this build makes\n%.*s", PATH, line,
                      (int)strcspn(made, "\n"), made);
@@ -747,8 +747,8 @@ static bool is_known_flag(uint16_t flag)
     const struct operation put = {.number = OP_PUT, .key = TEXT("k"), .flags = flag};
     const struct branch_size size = {.operation_count = 1};
     struct branches branches = {.count = 1, .sizes = &size, .operations = &put};
-    struct cs_buffer packed = {0};
-    const char *reason = NULL;
+    struct cs_buffer packed = {};
+    const char *reason = nullptr;
     branches_pack(&packed, &branches);
     bool is_known =
         branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason);
@@ -781,7 +781,7 @@ static void every_record_type_has_a_sample(void **state)
 int main(int argc, char **argv)
 {
     if (argc == 2 && strcmp(argv[1], "print") == 0) {
-        return make_samples(NULL) != 0 || fputs(samples.text, stdout) < 0;
+        return make_samples(nullptr) != 0 || fputs(samples.text, stdout) < 0;
     }
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(bytes_and_digests_are_the_released_ones),
@@ -789,5 +789,5 @@ int main(int argc, char **argv)
         cmocka_unit_test(every_condition_and_flag_has_a_sample),
         cmocka_unit_test(every_record_type_has_a_sample),
     };
-    return cmocka_run_group_tests(tests, make_samples, NULL);
+    return cmocka_run_group_tests(tests, make_samples, nullptr);
 }

@@ -102,7 +102,7 @@ static void a_peer_that_does_not_return_is_not_awaited(void **state)
 
 static void deliver_ask(struct nodes *nodes, uint32_t to, struct wire_snapshot_ask ask)
 {
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     ask.to = to;
     ask.cluster_id = paxos_config_of(nodes->node[to].replica->core)->cluster_id;
     wire_pack_snapshot_ask(&bytes, &ask);
@@ -207,5 +207,5 @@ int main(void)
         cmocka_unit_test(a_peer_gets_the_snapshot_that_waits_to_replace_the_log),
         cmocka_unit_test(the_response_of_an_older_release_does_not_end_a_copy),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

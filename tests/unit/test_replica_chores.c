@@ -38,7 +38,7 @@ static bool prepare(struct voter *voter, const struct chores_facts *facts, uint6
 /* The time in which two voters write zeros. Each seat's log grows `drift` faster than the last. */
 static uint64_t count_together_ms(uint32_t mask, uint64_t bytes_per_ms, uint64_t drift)
 {
-    struct voter voters[SEATS] = {0};
+    struct voter voters[SEATS] = {};
     uint64_t together_ms = 0;
     for (uint64_t ms = 0; ms < RUN_MS; ms++) {
         uint32_t busy_count = 0;
@@ -106,5 +106,5 @@ int main(void)
         cmocka_unit_test(one_voter_at_a_time_may_begin_a_snapshot),
         cmocka_unit_test(learners_and_clusters_without_a_spare_voter_take_no_turns),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

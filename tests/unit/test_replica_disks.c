@@ -54,7 +54,7 @@ static void a_full_follower_serves_until_it_lets_all_clients_go(void **state)
     assert_false(health_is_ready(replica_at(rig.follower)));
 
     rig.nodes->node[rig.follower].is_disk_held = false;
-    replica_on_space(replica_at(rig.follower), NULL);
+    replica_on_space(replica_at(rig.follower), nullptr);
     assert_int_equal(count_writes(), 1 + served);
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 100), CS_UPDATED);
 }
@@ -222,7 +222,7 @@ static void a_full_majority_keeps_its_last_space_for_deletes(void **state)
     expect(send_to(rig.leader, put_of(1)), CS_DISK_FULL, "every quorum has a full disk");
     expect(send_to(rig.follower, put_of(1)), CS_DISK_FULL, "it is full");
     assert_int_equal(await(nodes_delete(rig.nodes, rig.follower, "k"), 100), CS_DELETED);
-    replica_on_space(replica_at(rig.other), NULL);
+    replica_on_space(replica_at(rig.other), nullptr);
     nodes_run(rig.nodes, 200);
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 100), CS_CREATED);
 }
@@ -271,5 +271,5 @@ int main(void)
         TEST(a_full_follower_refuses_values_while_the_quorum_needs_it),
         TEST(a_refusal_for_space_names_the_node_that_is_down),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

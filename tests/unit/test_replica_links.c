@@ -350,8 +350,8 @@ static void a_cancelled_write_that_was_lost_stays_lost(void **state)
 static void a_txn_that_is_cancelled_before_it_is_lost_stays_lost(void **state)
 {
     (void)state;
-    struct cs_buffer steps = {0};
-    struct cs_buffer packed = {0};
+    struct cs_buffer steps = {};
+    struct cs_buffer packed = {};
     const struct request put = put_of(1);
     txn_operation_pack(&steps, &put.command.op);
     txn_pack(&packed, &(struct txn_form){.operations = {1, view_of_buffer(&steps)}});
@@ -449,5 +449,5 @@ int main(void)
         TEST(a_cancelled_write_that_was_lost_stays_lost),
         TEST(a_txn_that_is_cancelled_before_it_is_lost_stays_lost),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

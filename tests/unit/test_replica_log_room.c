@@ -100,5 +100,5 @@ int main(void)
         cmocka_unit_test(with_room_the_log_grows_instead_but_has_an_end),
         cmocka_unit_test(an_unknown_capacity_or_a_quota_gives_the_log_no_room),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -161,8 +161,8 @@ static void one_node_grows_to_three_and_shrinks_with_a_gap(void **state)
 /* Seat 0 gets the last ROSTER of seat 1 again, with this card alone. */
 static void show_card(const struct member_info *card)
 {
-    struct cs_buffer cards = {0};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer cards = {};
+    struct cs_buffer bytes = {};
     member_info_pack(&cards, card);
     wire_pack_config_message(&bytes, &tap.rosters[1], view_of_buffer(&cards));
     nodes_deliver(nodes, 0, view_of_buffer(&bytes));
@@ -217,13 +217,13 @@ call_from(uint32_t seat, const char *address, const struct member_info *stopped)
 {
     struct paxos_message roster = tap.rosters[seat];
     struct member_info card = *replica_member_info(at(0), seat);
-    struct cs_buffer cards = {0};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer cards = {};
+    struct cs_buffer bytes = {};
     (void)snprintf(card.peer, sizeof card.peer, "%s", address);
     roster.boot = card.boot += 1 + strlen(address);
     roster.config_message.answering = roster.config_message.is_reply = 0;
     member_info_pack(&cards, &card);
-    if (stopped != NULL) {
+    if (stopped != nullptr) {
         member_info_pack(&cards, stopped);
     }
     wire_pack_config_message(&bytes, &roster, view_of_buffer(&cards));
@@ -246,7 +246,7 @@ static void address_of_the_settings_stays_until_the_node_moves(void **state)
     assert_string_equal(nodes->node[0].routes[1], "n2");
     assert_string_equal(nodes->node[0].routes[2], "inner");
     fall_silent(1u << 1);
-    call_from(1, "inner", NULL);
+    call_from(1, "inner", nullptr);
     assert_string_equal(nodes->node[0].routes[1], "n2");
     call_from(1, "moved", replica_member_info(at(0), 1));
     assert_string_equal(nodes->node[0].routes[1], "moved");
@@ -266,15 +266,15 @@ static void stated_address_is_only_tried_and_only_for_a_silent_member(void **sta
     (void)state;
     const char *route = begin_with_cards();
     uint32_t stored = nodes->node[0].books_stored;
-    call_from(2, "clone", NULL);
+    call_from(2, "clone", nullptr);
     assert_string_equal(route, "n3");
     fall_silent(1u << 2);
-    call_from(2, "clone", NULL);
+    call_from(2, "clone", nullptr);
     assert_string_equal(route, "clone");
-    call_from(2, "n3", NULL); // the member is back
+    call_from(2, "n3", nullptr); // the member is back
     assert_string_equal(route, "n3");
     nodes_run(nodes, (uint64_t)2 * SILENT_MS);
-    call_from(2, "clone", NULL);
+    call_from(2, "clone", nullptr);
     assert_string_equal(route, "clone");
     nodes_run(nodes, SILENT_MS + 300); // nobody responds there
     assert_string_equal(route, "n3");
@@ -287,7 +287,7 @@ static void caller_with_another_quorum_is_not_tried(void **state)
     const char *route = begin_with_cards();
     fall_silent(1u << 2);
     tap.rosters[2].ballot.round += 10;
-    call_from(2, "clone", NULL);
+    call_from(2, "clone", nullptr);
     assert_string_equal(route, "n3");
 }
 
@@ -298,7 +298,7 @@ static void silent_quorum_moves_only_after_a_clean_stop(void **state)
     struct member_info last = *replica_member_info(at(0), 2);
     fall_silent(1u << 1 | 1u << 2);
     for (int i = 0; i < 3; i++) {
-        call_from(2, "clone", NULL);
+        call_from(2, "clone", nullptr);
         nodes_run(nodes, 600);
     }
     assert_string_equal(route, "n3");
@@ -323,8 +323,8 @@ is_called_back(uint32_t seat, const char *address, const struct member_info *sto
 /* Seat 0 gets this message, and returns what it makes of its sender. */
 static struct frame_sender show(const struct paxos_message *message)
 {
-    struct cs_buffer bytes = {0};
-    wire_pack_core(&bytes, message, NULL, NULL);
+    struct cs_buffer bytes = {};
+    wire_pack_core(&bytes, message, nullptr, nullptr);
     nodes_deliver(nodes, 0, view_of_buffer(&bytes));
     buffer_fini(&bytes);
     return replica_last_sender(at(0));
@@ -356,10 +356,10 @@ static void rival_is_called_back_only_on_the_grounds_of_a_move(void **state)
     (void)begin_with_cards();
     const struct member_info last = *replica_member_info(at(0), 2);
     fall_silent(1u << 2);
-    assert_true(is_called_back(2, "n3", NULL));
+    assert_true(is_called_back(2, "n3", nullptr));
     fall_silent(1u << 1);
     assert_false(
-        is_called_back(2, "n3", NULL)); // although the settings list what it states
+        is_called_back(2, "n3", nullptr)); // although the settings list what it states
     assert_true(is_called_back(2, "n3", &last));
 }
 
@@ -518,7 +518,7 @@ static void an_empty_node_keeps_its_addresses_when_a_cluster_ends(void **state)
     roster.config_message.config.generation = 1;
     roster.config_message.config.name[0] = member_name_digest("n2");
     roster.config_message.config.name[1] = member_name_digest("n1");
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     wire_pack_config_message(&bytes, &roster, view_of_text(""));
     nodes_deliver(nodes, 2, view_of_buffer(&bytes));
     buffer_fini(&bytes);
@@ -557,5 +557,5 @@ int main(void)
         cmocka_unit_test_teardown(an_empty_node_keeps_its_addresses_when_a_cluster_ends,
                                   end),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

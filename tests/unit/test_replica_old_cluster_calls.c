@@ -114,5 +114,5 @@ int main(void)
         WITH_A_KEY(a_later_config_of_the_same_cluster_proves_a_rollback),
         WITH_A_KEY(the_call_of_a_cluster_with_another_voter_is_admitted),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -141,7 +141,7 @@ static void trial_of_an_address_outlasts_a_restart_of_its_member(void **state)
 static void empty_nodes_name_the_learner_that_keeps_them_from_forming(void **state)
 {
     (void)state;
-    struct error advice = {0};
+    struct error advice = {};
     nodes_kill(nodes, 0);
     nodes_join(nodes, 0, 1);
     nodes_run(nodes, 20);
@@ -156,7 +156,7 @@ static void empty_nodes_name_the_learner_that_keeps_them_from_forming(void **sta
     assert_true(advice_add(nodes->node[1].replica, &advice));
     assert_non_null(strstr(advice.text, "restart n1 without --join"));
     nodes_kill(nodes, 0);
-    nodes_start(nodes, 0, &(struct paxos_recovered){0}, 2);
+    nodes_start(nodes, 0, &(struct paxos_recovered){}, 2);
     (void)nodes_run_until_led(nodes);
 }
 
@@ -175,7 +175,7 @@ static void order_at_n3(uint32_t operation, const char *name)
 static void removed_voter_does_not_take_the_other_one_for_a_copy(void **state)
 {
     (void)state;
-    struct error advice = {0};
+    struct error advice = {};
     order_at_n3(OP_LEADER, "n3");
     order_at_n3(OP_MEMBER_REMOVE, "n2");
     // n1 learns late, as it does from a node with a slow disk.
@@ -204,5 +204,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             removed_voter_does_not_take_the_other_one_for_a_copy, begin, end),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

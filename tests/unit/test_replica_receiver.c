@@ -52,8 +52,8 @@ static void offer(struct fixture *fixture, cs_slot slot)
     struct paxos_message message = fixture->heartbeat;
     message.type = PAXOS_OFFER;
     message.offer = (struct paxos_offer){.slot = slot};
-    struct cs_buffer bytes = {0};
-    wire_pack_core(&bytes, &message, NULL, NULL);
+    struct cs_buffer bytes = {};
+    wire_pack_core(&bytes, &message, nullptr, nullptr);
     nodes_deliver(fixture->nodes, fixture->seat, view_of_buffer(&bytes));
     buffer_fini(&bytes);
     for (uint32_t ms = 0; fixture->ask.least == 0; ms++) {
@@ -96,7 +96,7 @@ static void a_snapshot_is_not_taken_once_the_slots_have_come_another_way(void **
     assert_true(replica_applied(fixture->replica) >= needed);
     assert_true(replica_is_receiving(fixture->replica));
 
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     fixture->ask.least = 0;
     wire_pack_snapshot_ask(&bytes, &fixture->ask);
     nodes_deliver(fixture->nodes, fixture->ask.to, view_of_buffer(&bytes));
@@ -144,5 +144,5 @@ int main(void)
         TEST(a_node_asks_for_no_snapshot_that_is_older_than_its_state),
         TEST(a_snapshot_that_does_not_fit_is_not_requested_every_second),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

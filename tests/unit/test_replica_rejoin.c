@@ -105,7 +105,7 @@ static bool
 is_superseded_by(struct paxos_id id, uint32_t name_count, bool is_reply, uint64_t ms)
 {
     const struct paxos_core *core = nodes->node[0].replica->core;
-    struct rejoin rejoin = {0};
+    struct rejoin rejoin = {};
     struct paxos_message message = {
         .type = PAXOS_CONFIG,
         .config_message = {
@@ -144,5 +144,5 @@ int main(void)
         TEST(a_restored_cluster_may_admit_it),
         TEST(a_member_leaves_only_a_cluster_that_a_restored_one_has_replaced),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

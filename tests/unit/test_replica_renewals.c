@@ -51,7 +51,8 @@ static uint64_t submit(uint32_t seat, struct command command)
 
 static enum cs_status await(uint64_t ticket)
 {
-    for (uint64_t i = 0; i <= TIMEOUT_MS && nodes_answer_to(nodes, ticket) == NULL; i++) {
+    for (uint64_t i = 0; i <= TIMEOUT_MS && nodes_answer_to(nodes, ticket) == nullptr;
+         i++) {
         run(1);
     }
     return nodes_status_of(nodes, ticket);
@@ -314,7 +315,7 @@ static void a_result_for_another_run_is_ignored(void **state)
 {
     (void)state;
     static struct wire_frame frame;
-    struct cs_buffer other = {0};
+    struct cs_buffer other = {};
     uint32_t stuck = start_with_stuck_follower();
     drops_results = true;
     uint64_t ticket = submit(stuck, RENEW);
@@ -365,5 +366,5 @@ int main(void)
         cmocka_unit_test(a_result_for_another_run_is_ignored),
         cmocka_unit_test(etcds_clients_see_no_revision_that_their_node_lacks),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -76,7 +76,7 @@ ask(const char *method, const char *path, const char *query, const char *type)
 
 static void expect(struct cs_view view, const char *text)
 {
-    struct cs_buffer copy = {0};
+    struct cs_buffer copy = {};
     buffer_append(&copy, view.data, view.bytes);
     buffer_append(&copy, "", 1);
     assert_string_equal((const char *)copy.data, text);
@@ -93,10 +93,10 @@ static void expect_watch(const char *type, enum http_flow flow, const char *body
     expect(view_of_text(stream->heartbeat), strcmp(type, EVENTS) == 0 ? ":\n\n" : "");
     out.bytes = 0;
     buffer_append(&out, head->body.data, head->body.bytes);
-    struct memo memo = {0};
+    struct memo memo = {};
     stream->mux_stream.mux = &(struct mux_socket){.memo = &memo};
     assert_int_equal(stream->read(stream, &out), flow);
-    stream->mux_stream.mux = NULL; // it was never opened
+    stream->mux_stream.mux = nullptr; // it was never opened
     memo_clear(&memo);
     expect(view_of_buffer(&out), body);
     stream->destroy(stream);
@@ -110,7 +110,7 @@ static void the_plan_names_the_pool_and_the_body(void **state)
     assert_true(begin("PUT", "/k", "", ""));
     assert_true(plan.pool == HTTP_POOL_REGULAR && plan.body_bytes_max == 100);
     assert_true(begin("GET", "/k", "wait=1s", ""));
-    assert_true(plan.pool == HTTP_POOL_LONG_POLL && plan.body_name == NULL);
+    assert_true(plan.pool == HTTP_POOL_LONG_POLL && plan.body_name == nullptr);
     assert_true(begin("GET", "/-/live", "", ""));
     assert_int_equal(plan.pool, HTTP_POOL_NONE);
     assert_false(begin("GET", "/k", "misspelled", ""));
@@ -157,7 +157,7 @@ static void an_error_says_when_and_how_to_retry(void **state)
 static void a_refusal_of_the_server_is_formatted_without_the_engine(void **state)
 {
     (void)state;
-    struct refusal refusal = {0};
+    struct refusal refusal = {};
     SCRIPT({.revision = 1});
     assert_true(begin("PUT", "/k", "", ""));
     (void)refuse_and_close(&refusal, CS_TOO_LARGE, "too large");
@@ -238,9 +238,9 @@ int main(void)
                                              .nodes = {{.name = "n1"}},
                                              .limit_value_bytes = 100};
     static const struct progress progress = {.is_over = true};
-    struct rest *rest = rest_new(NULL, &settings, "v", &progress);
-    driver.session = rest_handler.open(rest, -1, NULL);
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    struct rest *rest = rest_new(nullptr, &settings, "v", &progress);
+    driver.session = rest_handler.open(rest, -1, nullptr);
+    int failed = cmocka_run_group_tests(tests, nullptr, nullptr);
     driver_finish();
     rest_handler.close(driver.session);
     rest_destroy(&rest);

@@ -61,7 +61,7 @@ static int ask_too_large(void)
     (void)refuse_and_close(&refusal, CS_TOO_LARGE, "too large");
     request.refusal = &refusal;
     reply = driver_respond();
-    request.refusal = NULL;
+    request.refusal = nullptr;
     assert_true(reply->must_close);
     return reply->status;
 }
@@ -166,7 +166,7 @@ an_applied_write_gets_its_result_although_the_certificate_is_lost(void **state)
 static void a_watch_keeps_its_caller_and_ends_with_the_revocation(void **state)
 {
     (void)state;
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     authorize("Bearer " ANN);
     add_field("Accept", "text/event-stream");
     (void)ask("GET", "/k?watch");
@@ -218,7 +218,7 @@ static void other_sites_cannot_use_what_a_browser_attaches_by_itself(void **stat
     expect_only_own_pages();
     authorize("Bearer " ANN); // only a page that has the token can send this
     assert_int_equal(ask_from("Sec-Fetch-Site", "cross-site"), 200);
-    next.client_name = view_of(NULL, 0);
+    next.client_name = view_of(nullptr, 0);
     authorize_basic(":" ANN);
     expect_only_own_pages();
 }
@@ -257,7 +257,7 @@ static void every_built_in_file_is_open_to_strangers_while_the_node_starts(void 
     (void)state;
     atomic_store(&progress.is_over, false);
     authorize("Bearer " WRONG);
-    for (const struct asset *asset = assets; asset->path != NULL; asset++) {
+    for (const struct asset *asset = assets; asset->path != nullptr; asset++) {
         assert_int_equal(ask("GET", asset->path), 200);
         assert_true(plan.is_stranger && plan.pool == HTTP_POOL_NONE &&
                     reply->is_stranger);
@@ -298,22 +298,24 @@ static void only_a_navigation_to_the_root_leads_to_the_page(void **state)
     } rows[] = {
 #define FROM_ROOT "Location: -/ui/\r\n" ONLY_NODE "Vary: Accept, Sec-Fetch-Mode\r\n"
         {"/", "navigate", "*/*", FROM_ROOT},
-        {"/", NULL, BROWSER, FROM_ROOT},
-        {"/-/ui", NULL, "*/*", "Location: ui/\r\n" ONLY_NODE},
-        {"/", "cors", BROWSER, NULL},
-        {"/", NULL, "*/*", NULL},
-        {"/", NULL, "text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2", NULL}, // Java
-        {"/?count", "navigate", BROWSER, NULL},
-        {"/a/", "navigate", BROWSER, NULL},
+        {"/", nullptr, BROWSER, FROM_ROOT},
+        {"/-/ui", nullptr, "*/*", "Location: ui/\r\n" ONLY_NODE},
+        {"/", "cors", BROWSER, nullptr},
+        {"/", nullptr, "*/*", nullptr},
+        {"/", nullptr, "text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2",
+         nullptr}, // Java
+        {"/?count", "navigate", BROWSER, nullptr},
+        {"/a/", "navigate", BROWSER, nullptr},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         next.field_count = 0;
         add_field("Accept", rows[i].accept);
-        if (rows[i].mode != NULL) {
+        if (rows[i].mode != nullptr) {
             add_field("Sec-Fetch-Mode", rows[i].mode);
         }
-        assert_int_equal(ask("GET", rows[i].target), rows[i].fields != NULL ? 302 : 401);
-        assert_true(rows[i].fields == NULL ||
+        assert_int_equal(ask("GET", rows[i].target),
+                         rows[i].fields != nullptr ? 302 : 401);
+        assert_true(rows[i].fields == nullptr ||
                     view_is_text(reply->fields, rows[i].fields));
     }
 }

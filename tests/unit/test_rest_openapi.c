@@ -38,7 +38,7 @@ static const bool HAS_HTTP[OP_NUMBERS] = {
 
 static const char *const QUERY_NAMES[OPTION_COUNT] = {
 #define COLUMN_HTTP(name, header, takes) name
-#define COLUMN_NO_HTTP                   NULL
+#define COLUMN_NO_HTTP                   nullptr
 #define X(NAME, word, takes, form, min, max, storage, http, cli)                         \
     [OPTION_##NAME] = COLUMN_##http,
     REQUEST_OPTIONS(X)
@@ -56,7 +56,7 @@ static struct refusal refusal;
 static const char *text_of(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
-    return text != NULL ? text : "";
+    return text != nullptr ? text : "";
 }
 
 static json_t *components(const char *kind)
@@ -84,7 +84,7 @@ static struct text example_of(const json_t *parameter)
 {
     struct text out = {""};
     const json_t *value = json_object_get(parameter, "x-example");
-    value = value != NULL ? value : json_object_get(parameter, "example");
+    value = value != nullptr ? value : json_object_get(parameter, "example");
     if (json_is_integer(value)) {
         (void)snprintf(out.text, TEXT_BYTES, "%lld", json_integer_value(value));
     } else if (json_is_string(value)) {
@@ -99,7 +99,7 @@ static bool lists(const json_t *owner, const char *component)
     const json_t *parameters = json_object_get(owner, "parameters");
     for (size_t i = 0; i < json_array_size(parameters); i++) {
         const char *last = strrchr(text_of(json_array_get(parameters, i), "$ref"), '/');
-        if (last != NULL && strcmp(last + 1, component) == 0) {
+        if (last != nullptr && strcmp(last + 1, component) == 0) {
             return true;
         }
     }
@@ -108,8 +108,8 @@ static bool lists(const json_t *owner, const char *component)
 
 static void expect_query_option(const char *name)
 {
-    const char *component = NULL;
-    json_t *parameter = NULL;
+    const char *component = nullptr;
+    json_t *parameter = nullptr;
     json_object_foreach(components("parameters"), component, parameter)
     {
         if (strcmp(query_name(parameter), name) == 0) {
@@ -134,7 +134,7 @@ static void read_header(const char *name, const char *value)
 {
     const struct http_field field = {view_of_text(name), view_of_text(value)};
     const struct http_request request = {.fields = &field,
-                                         .field_count = name != NULL ? 1 : 0};
+                                         .field_count = name != nullptr ? 1 : 0};
     memset(&head, 0, sizeof head);
     assert_true(head_read(&request, &head, &refusal));
 }
@@ -147,7 +147,7 @@ static struct text least_query(void)
     if (route.kind == ROUTE_JSON) {
         return out;
     }
-    (void)snprintf(out.text, TEXT_BYTES, "%s%s%s", selector != NULL ? selector : "",
+    (void)snprintf(out.text, TEXT_BYTES, "%s%s%s", selector != nullptr ? selector : "",
                    op_takes(route.operation, TAKES_AMOUNT) ? "=1" : "",
                    route.kind == ROUTE_LEADER ? "to=n1" : "");
     return out;
@@ -163,12 +163,12 @@ static bool route_takes(const json_t *parameter)
     if (text_has_option(view_of_text(least.text), name)) {
         return true;
     }
-    read_header(is_in(parameter, "header") ? name : NULL, value.text);
+    read_header(is_in(parameter, "header") ? name : nullptr, value.text);
     (void)snprintf(query, sizeof query, is_in(parameter, "header") ? "%s" : "%s&%s=%s",
                    least.text, name, value.text);
     // Other operations than a watch ignore Last-Event-ID.
     return options_read(&route, &head, view_of_text(query), &options, &refusal) &&
-           (head.fields[HEAD_LAST_EVENT_ID].data == NULL ||
+           (head.fields[HEAD_LAST_EVENT_ID].data == nullptr ||
             options.request.watching.has_since);
 }
 
@@ -177,7 +177,7 @@ static bool is_served(const char *method, const char *path, const json_t *parame
 {
     for (uint32_t operation = 0; operation < OP_NUMBERS; operation++) {
         if (find_route(method, path, route_selector(operation)) &&
-            (parameter == NULL || route_takes(parameter))) {
+            (parameter == nullptr || route_takes(parameter))) {
             return true;
         }
     }
@@ -208,8 +208,8 @@ static void expect_each_named(const char *after, void (*expect)(const char *))
 static void expect_page(const char *page)
 {
     size_t bytes = strcspn(page, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
-    const char *path = NULL;
-    json_t *item = NULL;
+    const char *path = nullptr;
+    json_t *item = nullptr;
     json_object_foreach(json_object_get(document, "paths"), path, item)
     {
         if (strncmp(path, page, bytes) == 0 &&
@@ -232,8 +232,8 @@ static void expect_parameters(const char *path,
                               const char *method,
                               const json_t *operation)
 {
-    const char *component = NULL;
-    json_t *parameter = NULL;
+    const char *component = nullptr;
+    json_t *parameter = nullptr;
     json_object_foreach(components("parameters"), component, parameter)
     {
         bool is_listed = lists(item, component) || lists(operation, component);
@@ -249,8 +249,8 @@ static void expect_parameters(const char *path,
 
 static void expect_known_statuses(const json_t *operation)
 {
-    const char *code = NULL;
-    json_t *response = NULL;
+    const char *code = nullptr;
+    json_t *response = nullptr;
     json_object_foreach(json_object_get(operation, "responses"), code, response)
     {
         uint64_t http = 0;
@@ -275,11 +275,11 @@ static void expect_methods(const char *path, const json_t *item)
         // The introduction says this once for all pages.
         bool is_implied = strcmp(method, "HEAD") == 0 &&
                           route_is_server(view_of_text(path)) &&
-                          json_object_get(item, "get") != NULL;
-        if ((operation != NULL || is_implied) != is_served(method, path, NULL)) {
+                          json_object_get(item, "get") != nullptr;
+        if ((operation != nullptr || is_implied) != is_served(method, path, nullptr)) {
             fail_msg("%s %s is either served or described, not both", method, path);
         }
-        if (operation != NULL) {
+        if (operation != nullptr) {
             expect_parameters(path, item, method, operation);
             expect_known_statuses(operation);
         }
@@ -289,8 +289,8 @@ static void expect_methods(const char *path, const json_t *item)
 static void each_path_has_the_methods_and_options_that_it_takes(void **state)
 {
     (void)state;
-    const char *path = NULL;
-    json_t *item = NULL;
+    const char *path = nullptr;
+    json_t *item = nullptr;
     json_object_foreach(json_object_get(document, "paths"), path, item)
     {
         assert_true(find_route("OPTIONS", path, ""));
@@ -300,12 +300,12 @@ static void each_path_has_the_methods_and_options_that_it_takes(void **state)
 
 static bool is_reached(uint32_t operation)
 {
-    const char *path = NULL;
-    json_t *item = NULL;
+    const char *path = nullptr;
+    json_t *item = nullptr;
     json_object_foreach(json_object_get(document, "paths"), path, item)
     {
         for (size_t i = 0; i < sizeof METHODS / sizeof *METHODS; i++) {
-            if (json_object_get(item, METHODS[i][0]) != NULL &&
+            if (json_object_get(item, METHODS[i][0]) != nullptr &&
                 find_route(METHODS[i][1], path, route_selector(operation)) &&
                 route.operation == operation) {
                 return true;
@@ -330,7 +330,7 @@ static void every_operation_with_an_http_column_is_described(void **state)
         }
         (void)snprintf(step.text, TEXT_BYTES, "[\"%s\",", row->word);
         if (op_is_step(operation) !=
-            (strstr(text_of(steps, "description"), step.text) != NULL)) {
+            (strstr(text_of(steps, "description"), step.text) != nullptr)) {
             fail_msg("the schema Operation is wrong about %s", row->word);
         }
     }
@@ -342,12 +342,12 @@ static void every_query_option_is_described(void **state)
 {
     (void)state;
     for (size_t id = 0; id < OPTION_COUNT; id++) {
-        if (QUERY_NAMES[id] != NULL) {
+        if (QUERY_NAMES[id] != nullptr) {
             expect_query_option(QUERY_NAMES[id]);
         }
     }
     // The message names the selectors, and the options that only HTTP has.
-    read_header(NULL, NULL);
+    read_header(nullptr, nullptr);
     assert_true(find_route("GET", "/k", ""));
     assert_false(options_read(&route, &head, view_of_text("none"), &options, &refusal));
     expect_each_named("the options are", expect_query_option);
@@ -358,14 +358,14 @@ static void every_parameter_is_used(void **state)
 {
     (void)state;
     char *paths = json_dumps(json_object_get(document, "paths"), JSON_COMPACT);
-    const char *component = NULL;
-    json_t *parameter = NULL;
+    const char *component = nullptr;
+    json_t *parameter = nullptr;
     assert_non_null(paths);
     json_object_foreach(components("parameters"), component, parameter)
     {
         struct text reference;
         (void)snprintf(reference.text, TEXT_BYTES, "/parameters/%s\"", component);
-        if (strstr(paths, reference.text) == NULL) {
+        if (strstr(paths, reference.text) == nullptr) {
             fail_msg("no operation takes %s", component);
         }
     }
@@ -381,8 +381,8 @@ static void every_header_is_described_with_its_query_form(void **state)
         [HEAD_CONTENT_RANGE] = true,  [HEAD_IF_UNMODIFIED_SINCE] = true,
         [HEAD_SEC_FETCH_MODE] = true, [HEAD_X_FORWARDED_PREFIX] = true,
         [HEAD_AUTHORIZATION] = true,  [HEAD_COOKIE] = true};
-    const char *component = NULL;
-    json_t *parameter = NULL;
+    const char *component = nullptr;
+    json_t *parameter = nullptr;
     assert_true(find_route("GET", "/k", ""));
     json_object_foreach(components("parameters"), component, parameter)
     {
@@ -391,7 +391,7 @@ static void every_header_is_described_with_its_query_form(void **state)
         }
         size_t field = 0;
         read_header(text_of(parameter, "name"), "1");
-        while (field < HEAD_FIELDS && head.fields[field].data == NULL) {
+        while (field < HEAD_FIELDS && head.fields[field].data == nullptr) {
             field++;
         }
         assert_in_range(field, 0, HEAD_FIELDS - 1);
@@ -419,7 +419,7 @@ static void the_options_of_a_step_are_described(void **state)
             applies = applies ||
                       (op_is_step(operation) && option_applies_to_step(id, operation));
         }
-        if (applies && json_object_get(described, word) == NULL) {
+        if (applies && json_object_get(described, word) == nullptr) {
             fail_msg("the schema OperationOptions lacks %s", word);
         }
         count += applies ? 1 : 0;
@@ -440,8 +440,8 @@ static const char *request_schema_of(const json_t *item)
 // The refusal of an unknown field lists all that the verb has.
 static void expect_fields(const char *path, const json_t *described)
 {
-    struct cs_buffer storage = {0};
-    struct cs_view name = {0};
+    struct cs_buffer storage = {};
+    struct cs_view name = {};
     size_t count = 0;
     assert_false(json_request_read(view_of_text("{\"none\":1}"), &storage, &route,
                                    &options, &refusal));
@@ -451,7 +451,7 @@ static void expect_fields(const char *path, const json_t *described)
         struct text field;
         (void)snprintf(field.text, TEXT_BYTES, "%.*s", (int)name.bytes - 1,
                        (const char *)name.data + 1);
-        if (json_object_get(described, field.text) == NULL) {
+        if (json_object_get(described, field.text) == nullptr) {
             fail_msg("the schema of %s lacks %s", path, field.text);
         }
     }
@@ -461,8 +461,8 @@ static void expect_fields(const char *path, const json_t *described)
 static void each_verb_has_the_fields_that_it_takes(void **state)
 {
     (void)state;
-    const char *path = NULL;
-    json_t *item = NULL;
+    const char *path = nullptr;
+    json_t *item = nullptr;
     json_object_foreach(json_object_get(document, "paths"), path, item)
     {
         if (find_route("POST", path, "") && route.kind == ROUTE_JSON) {
@@ -475,16 +475,16 @@ static void each_verb_has_the_fields_that_it_takes(void **state)
 static void generators_are_led_to_the_json_form(void **state)
 {
     (void)state;
-    const char *path = NULL;
-    json_t *item = NULL;
+    const char *path = nullptr;
+    json_t *item = nullptr;
     json_object_foreach(json_object_get(document, "paths"), path, item)
     {
-        const char *method = NULL;
-        json_t *operation = NULL;
+        const char *method = nullptr;
+        json_t *operation = nullptr;
         json_object_foreach(item, method, operation)
         {
             const json_t *tag = json_array_get(json_object_get(operation, "tags"), 0);
-            assert_true(tag == NULL || route_is_server(view_of_text(path)) ||
+            assert_true(tag == nullptr || route_is_server(view_of_text(path)) ||
                         strcmp(json_string_value(tag), "raw") == 0);
         }
     }
@@ -507,13 +507,13 @@ static bool has_text(const json_t *array, const char *text)
 static bool is_explained(enum cs_status status)
 {
     struct text phrase;
-    const char *component = NULL;
-    json_t *response = NULL;
+    const char *component = nullptr;
+    json_t *response = nullptr;
     (void)snprintf(phrase.text, TEXT_BYTES, "%d `%s`", status_http(status),
                    status_word(status));
     json_object_foreach(components("responses"), component, response)
     {
-        if (strstr(text_of(response, "description"), phrase.text) != NULL) {
+        if (strstr(text_of(response, "description"), phrase.text) != nullptr) {
             return true;
         }
     }
@@ -564,11 +564,11 @@ int main(void)
     };
     json_error_t error;
     document = json_load_file(DOCUMENT, JSON_REJECT_DUPLICATES, &error);
-    if (document == NULL) {
+    if (document == nullptr) {
         (void)fprintf(stderr, "%s:%d: %s\n", DOCUMENT, error.line, error.text);
         return 1;
     }
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, nullptr, nullptr);
     json_decref(document);
     return failed;
 }

@@ -80,7 +80,7 @@ static struct keyring *open_keyring(void)
     assert_true(dprintf(descriptor, "%s\n%s\n", SECRET, SERVER_KEY) > 0);
     assert_true(close(descriptor) == 0 && secrets_load(file, &secrets, &error));
     struct keyring *keyring = keyring_open(file, &error);
-    assert_true(unlink(file) == 0 && keyring != NULL);
+    assert_true(unlink(file) == 0 && keyring != nullptr);
     cluster_secret = secrets.lines[0];
     return keyring;
 }

@@ -150,7 +150,7 @@ static void a_jump_raises_the_level_and_never_lowers_the_revision(void **state)
 {
     (void)state;
     struct kv *kv = kv_new();
-    struct cs_buffer payload = {0};
+    struct cs_buffer payload = {};
     struct slot_run run;
     jump_pack(&payload, (struct jump){.revision = JUMP});
     slot_begin(&run, kv, &(struct paxos_entry){.type = PAXOS_ENTRY_BATCH},
@@ -263,7 +263,7 @@ static void a_saved_history_knows_its_gap(void **state)
     jump();
     struct kv *kv = replica_at(0)->kv;
     for (uint64_t revision = END; revision < END + 2; revision = put(0)) {
-        struct cs_buffer records = {0};
+        struct cs_buffer records = {};
         const struct history_span span = history_span_between(
             &kv->history, kv->history.first, kv->history.end, SIZE_MAX);
         history_pack(&kv->history, &span, buffer_extend(&records, span.bytes));
@@ -292,5 +292,5 @@ int main(void)
         TEST(watches_that_resume_before_the_jump_are_told_of_it),
         TEST(a_saved_history_knows_its_gap),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-static const struct caller NOBODY = {0};
+static const struct caller NOBODY = {};
 
 static struct caller certificate(const char *name)
 {
@@ -38,8 +38,8 @@ static void a_stranger_gets_only_the_public_operations(void **state)
     for (uint32_t number = 0; number < OP_NUMBERS; number++) {
         if (op_exists(number) && op_row_of(number)->right != NEEDS_NOTHING) {
             struct request request =
-                number == OP_TXN ? secure_txn(NULL, "{'then':[['put','k','v']]}")
-                                 : secure_request(NULL, number,
+                number == OP_TXN ? secure_txn(nullptr, "{'then':[['put','k','v']]}")
+                                 : secure_request(nullptr, number,
                                                   op_takes(number, TAKES_KEY) ? "k" : "");
             secure_assert_bare(secure_expect(request, CS_UNAUTHORIZED, "password"));
         }
@@ -84,7 +84,7 @@ static void a_lagging_node_serves_new_users_and_new_logins(void **state)
 {
     (void)state;
     secure_cut_follower(true);
-    accounts_change(AUTH_USER_ADD, "tool", NULL);
+    accounts_change(AUTH_USER_ADD, "tool", nullptr);
     accounts_change(AUTH_USER_GRANT, "tool", "pg");
     expect_at_follower(accounts_request(accounts_log_in("tool", "tool"), OP_PUT, "pg/a"),
                        CS_CREATED);
@@ -98,17 +98,17 @@ static void a_lagging_node_follows_enable_and_disable(void **state)
 {
     (void)state;
     secure_cut_follower(true);
-    accounts_change(AUTH_DISABLE, NULL, NULL);
+    accounts_change(AUTH_DISABLE, nullptr, nullptr);
     expect_at_follower(accounts_request(NOBODY, OP_PUT, "a"), CS_CREATED);
     expect_at_follower(accounts_request(accounts_root, OP_GET, "a"), CS_OK);
-    accounts_change(AUTH_ENABLE, NULL, NULL);
+    accounts_change(AUTH_ENABLE, nullptr, nullptr);
     expect_at_follower(accounts_request(NOBODY, OP_PUT, "b"), CS_UNAUTHORIZED);
     accounts_expect(accounts_request(accounts_root, OP_GET, "a"), CS_UNAUTHORIZED,
                     "again");
     accounts_root = accounts_log_in("root", "root");
-    accounts_change(AUTH_DISABLE, NULL, NULL);
+    accounts_change(AUTH_DISABLE, nullptr, nullptr);
     expect_at_follower(accounts_request(NOBODY, OP_GET, "b"), CS_NOT_FOUND);
-    accounts_change(AUTH_ENABLE, NULL, NULL);
+    accounts_change(AUTH_ENABLE, nullptr, nullptr);
     accounts_root = accounts_log_in("root", "root");
     expect_at_follower(accounts_request(accounts_root, OP_PUT, "b"), CS_CREATED);
 }
@@ -122,7 +122,7 @@ static void an_unrelated_change_fails_no_request(void **state)
     uint64_t polled = secure_send(secure.leader, poll);
     uint64_t watch = secure_send(secure.leader, accounts_request(pg, OP_WATCH, "pg/"));
     secure_cut_follower(true);
-    accounts_change(AUTH_USER_ADD, "tool", NULL);
+    accounts_change(AUTH_USER_ADD, "tool", nullptr);
     accounts_permit(AUTH_ROLE_GRANT, "pg", "flag", "");
     expect_at_follower(accounts_request(pg, OP_PUT, "pg/late"), CS_CREATED);
     (void)accounts_await(polled, CS_OK, "");
@@ -160,7 +160,7 @@ static void a_lost_right_ends_the_requests_that_need_it(void **state)
 static void enable_ends_the_watches_of_strangers_only(void **state)
 {
     (void)state;
-    accounts_change(AUTH_DISABLE, NULL, NULL);
+    accounts_change(AUTH_DISABLE, nullptr, nullptr);
     uint64_t ended =
         secure_send(secure.leader, accounts_request(NOBODY, OP_WATCH, "pg/"));
     uint64_t wide =
@@ -168,7 +168,7 @@ static void enable_ends_the_watches_of_strangers_only(void **state)
     uint64_t kept =
         secure_send(secure.leader, accounts_request(certificate("pg"), OP_WATCH, "pg/"));
     assert_pending(wide);
-    accounts_change(AUTH_ENABLE, NULL, NULL);
+    accounts_change(AUTH_ENABLE, nullptr, nullptr);
     (void)accounts_await(ended, CS_UNAUTHORIZED, "");
     (void)accounts_await(wide, CS_FORBIDDEN, "");
     assert_pending(kept);
@@ -182,9 +182,9 @@ static void a_new_login_key_ends_the_watches_of_the_old_one(void **state)
     uint64_t kept = secure_send(secure.follower,
                                 accounts_request(certificate("pg"), OP_WATCH, "pg/"));
     assert_pending(ended);
-    accounts_change(AUTH_DISABLE, NULL, NULL);
+    accounts_change(AUTH_DISABLE, nullptr, nullptr);
     assert_pending(ended);
-    accounts_change(AUTH_ENABLE, NULL, NULL);
+    accounts_change(AUTH_ENABLE, nullptr, nullptr);
     assert_true(accounts_await(ended, CS_UNAUTHORIZED, "revoked")->reply.is_retryable);
     assert_pending(kept);
 }
@@ -200,7 +200,7 @@ static void a_login_from_before_enable_stays_valid_until_the_next_one(void **sta
 {
     (void)state;
     const struct caller old = accounts_log_in("pg", "pg");
-    accounts_change(AUTH_DISABLE, NULL, NULL);
+    accounts_change(AUTH_DISABLE, nullptr, nullptr);
     accounts_expect(etcd_login("pg", "wrong"), CS_CHANGE_REFUSED, "not enabled");
     accounts_expect(etcd_login("who", "who"), CS_CHANGE_REFUSED, "not enabled");
     uint8_t token[LOGIN_BYTES];
@@ -215,7 +215,7 @@ static void a_login_from_before_enable_stays_valid_until_the_next_one(void **sta
     assert_pending(wide);
 
     secure_cut_follower(true);
-    accounts_change(AUTH_ENABLE, NULL, NULL);
+    accounts_change(AUTH_ENABLE, nullptr, nullptr);
     expect_at_follower(accounts_request(early, OP_PUT, "pg/k"), CS_CREATED);
     secure_cut_follower(false);
     (void)accounts_await(wide, CS_FORBIDDEN, "");
@@ -223,8 +223,8 @@ static void a_login_from_before_enable_stays_valid_until_the_next_one(void **sta
     accounts_expect(accounts_request(old, OP_GET, "pg/k"), CS_UNAUTHORIZED, "");
 
     accounts_root = accounts_log_in("root", "root");
-    accounts_change(AUTH_DISABLE, NULL, NULL);
-    accounts_change(AUTH_ENABLE, NULL, NULL);
+    accounts_change(AUTH_DISABLE, nullptr, nullptr);
+    accounts_change(AUTH_ENABLE, nullptr, nullptr);
     accounts_expect(accounts_request(early, OP_GET, "pg/k"), CS_UNAUTHORIZED, "");
 }
 
@@ -238,13 +238,13 @@ static uint64_t watch_as(struct caller caller)
 static void a_dropped_secret_ends_the_watches_of_its_logins_only(void **state)
 {
     (void)state;
-    secure_set_roots("old", NULL);
+    secure_set_roots("old", nullptr);
     uint64_t of_old = watch_as(accounts_log_in("pg", "pg"));
     uint64_t of_certificate = watch_as(certificate("pg"));
     secure_set_roots("new", "old");
     uint64_t of_new = watch_as(accounts_log_in("pg", "pg"));
     assert_pending(of_old);
-    secure_set_roots("new", NULL);
+    secure_set_roots("new", nullptr);
     assert_true(accounts_await(of_old, CS_UNAUTHORIZED, "revoked")->reply.is_retryable);
     assert_pending(of_new);
     assert_pending(of_certificate);
@@ -291,7 +291,7 @@ static void tokens_work_beside_accounts_on_a_cluster_with_a_secret(void **state)
 static void a_mixed_node_lets_no_stranger_make_an_admin(void **state)
 {
     (void)state;
-    accounts_change(AUTH_DISABLE, NULL, NULL);
+    accounts_change(AUTH_DISABLE, nullptr, nullptr);
     secure_set_mode(SERVICE_MIXED, false);
     const struct auth_change enable = {.action = AUTH_ENABLE};
     accounts_expect(accounts_change_request(NOBODY, enable), CS_UNAUTHORIZED, "");
@@ -336,5 +336,5 @@ int main(void)
         ACCOUNTS_TEST(a_mixed_node_lets_no_stranger_make_an_admin),
         ACCOUNTS_TEST(the_audit_log_names_changes_but_no_password),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

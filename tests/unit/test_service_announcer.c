@@ -60,10 +60,10 @@ static struct cluster_report report_for(const char *name)
 static void a_new_cluster_serves_from_revision_1_and_then_stays_idle(void **state)
 {
     (void)state;
-    struct request get = etcd(NULL, OP_GET, "k");
+    struct request get = etcd(nullptr, OP_GET, "k");
     get.consistency = REQUEST_LOCAL;
     uint64_t waiting = secure_send(0, get);
-    uint64_t cancelled = secure_send(0, etcd(NULL, OP_WATCH, "k"));
+    uint64_t cancelled = secure_send(0, etcd(nullptr, OP_WATCH, "k"));
     nodes_request(secure.nodes, 0,
                   &(struct request){.ticket = cancelled, .command.op.number = OP_CANCEL});
     assert_int_equal(nodes_status_of(secure.nodes, cancelled), CS_TIMED_OUT);
@@ -73,20 +73,20 @@ static void a_new_cluster_serves_from_revision_1_and_then_stays_idle(void **stat
     nodes_run(secure.nodes, 3000);
     assert_int_equal(replica_stats_of(replica_of(0))->writes_applied, 3);
     assert_int_equal(kv_revision(replica_of(0)->kv), 1);
-    assert_true(view_is_text(report_for(NULL).members[2].url, URLS[2]));
+    assert_true(view_is_text(report_for(nullptr).members[2].url, URLS[2]));
 
     set_url(0, "http://moved:1");
-    set_url(2, NULL);
-    assert_true(view_is_text(report_for(NULL).members[0].url, "http://moved:1"));
+    set_url(2, nullptr);
+    assert_true(view_is_text(report_for(nullptr).members[0].url, "http://moved:1"));
     nodes_run(secure.nodes, 3000);
-    assert_int_equal(report_for(NULL).members[2].url.bytes, 0);
+    assert_int_equal(report_for(nullptr).members[2].url.bytes, 0);
     assert_int_equal(replica_stats_of(replica_of(0))->writes_applied, 5);
 }
 
 static void without_a_quorum_only_a_node_that_is_listed_serves(void **state)
 {
     (void)state;
-    struct request get = etcd(NULL, OP_GET, "k");
+    struct request get = etcd(nullptr, OP_GET, "k");
     get.consistency = REQUEST_LOCAL;
     secure_expect(get, CS_NOT_FOUND, "");
     nodes_kill(secure.nodes, 1);
@@ -98,13 +98,13 @@ static void without_a_quorum_only_a_node_that_is_listed_serves(void **state)
     uint64_t first = secure_send(0, get);
     for (uint32_t i = 0; i < 3; i++) { // the last one exceeds the limit
         static uint8_t value[LIMIT_VALUE_DEFAULT_BYTES];
-        struct request put = etcd(NULL, OP_PUT, "k");
+        struct request put = etcd(nullptr, OP_PUT, "k");
         put.command.op.value = view_of(value, sizeof value);
         uint64_t ticket = 0;
         for (uint32_t k = 0; k < (POSTPONED_ETCD_BYTES_MAX - 1) / sizeof value / 2; k++) {
             ticket = secure_send(0, put);
         }
-        assert_int_equal(nodes_answer_to(secure.nodes, ticket) != NULL, i == 2);
+        assert_int_equal(nodes_answer_to(secure.nodes, ticket) != nullptr, i == 2);
     }
     secure_await(first, CS_NO_QUORUM, "cannot be reached");
 }
@@ -121,7 +121,7 @@ static void a_node_that_has_not_caught_up_does_not_blame_a_release(void **state)
     replica->kv->level = LEVEL_PLAIN;
     replica->core->peers[secure.leader].asked_round = 0;
     replica->core->proof.is_given = false;
-    replica->freshness = (struct freshness){0};
+    replica->freshness = (struct freshness){};
     secure_await(secure_send(secure.follower, breaking), CS_STARTING, "");
 }
 
@@ -160,7 +160,7 @@ static void a_shortage_of_memory_refuses_only_large_requests(void **state)
     (void)start_follower_behind();
     memory_set_budget(MEMORY_FIXED_BYTES);
     memory_count(MEMORY_TRANSFERS, &others_bytes, memory_for_clients());
-    while (nodes_answer_to(secure.nodes, secure_send(secure.follower, put)) == NULL) {
+    while (nodes_answer_to(secure.nodes, secure_send(secure.follower, put)) == nullptr) {
         count++;
     }
     uint64_t small = secure_send(secure.follower, etcd("web", OP_PUT, "web/k"));
@@ -278,7 +278,7 @@ static void all_nodes_name_one_cluster_and_a_term_that_rises(void **state)
 static void a_stranger_learns_only_names_urls_and_the_leader(void **state)
 {
     (void)state;
-    static const char *const CALLERS[] = {NULL, "unknown", "web", "root"};
+    static const char *const CALLERS[] = {nullptr, "unknown", "web", "root"};
     set_url(secure.leader, URLS[0]);
     for (size_t i = 0; i < 4; i++) {
         const struct cluster_report report = report_for(CALLERS[i]);
@@ -297,7 +297,7 @@ static void a_stranger_learns_only_names_urls_and_the_leader(void **state)
     }
     replica_on_space(replica_of(secure.leader), "the disk is full");
     assert_true(report_for("web").is_full);
-    secure_assert_bare(secure_expect(etcd(NULL, OP_GET, "k"), CS_UNAUTHORIZED, ""));
+    secure_assert_bare(secure_expect(etcd(nullptr, OP_GET, "k"), CS_UNAUTHORIZED, ""));
 }
 
 static struct request
@@ -358,7 +358,7 @@ static void the_ids_of_many_leases_come_in_pages(void **state)
     (void)state;
     struct response response;
     for (uint64_t id = 1; id <= CLIENT_LIST_DEFAULT_KEYS + 1; id++) {
-        const struct request grant = of_lease(NULL, OP_LEASE_GRANT, "", id);
+        const struct request grant = of_lease(nullptr, OP_LEASE_GRANT, "", id);
         for (uint32_t seat = 0; seat < 3; seat++) {
             kv_apply(replica_of(seat)->kv, &grant.command, 10000, &response);
         }
@@ -388,5 +388,5 @@ int main(void)
         SECURE_TEST(a_lease_is_read_in_pages_and_expires_in_an_idle_cluster),
         SECURE_TEST(the_ids_of_many_leases_come_in_pages),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

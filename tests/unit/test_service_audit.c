@@ -18,7 +18,7 @@ static const char *logged_by(uint32_t seat)
 {
     static char text[64 * 1024];
     (void)snprintf(text, sizeof text, "%s", (const char *)secure.audit_of[seat].data);
-    for (char *at = text; (at = strstr(at, " entry=")) != NULL;) {
+    for (char *at = text; (at = strstr(at, " entry=")) != nullptr;) {
         const char *rest = at + 1 + strcspn(at + 1, " \n");
         memmove(at, rest, strlen(rest) + 1);
     }
@@ -39,7 +39,7 @@ static const char *logged_by_follower(void)
 static int count_logged(const char *text)
 {
     int count = 0;
-    for (const char *at = logged(); (at = strstr(at, text)) != NULL; at++) {
+    for (const char *at = logged(); (at = strstr(at, text)) != nullptr; at++) {
         count++;
     }
     return count;
@@ -76,7 +76,7 @@ static void writes_are_logged_on_request_without_their_values(void **state)
     secure_set_mode(SERVICE_MIXED, true);
     secure_expect(put, CS_CREATED, "");
     secure_expect(secure_request("web", OP_GET, "web/k"), CS_NOT_FOUND, "");
-    secure_expect(secure_txn(NULL, "{'then':[['put','a','hunter2'],['clear','b']]}"),
+    secure_expect(secure_txn(nullptr, "{'then':[['put','a','hunter2'],['clear','b']]}"),
                   CS_OK, "");
     assert_string_equal(
         logged(), "event=audit user=web address=::1 operation=put "
@@ -137,7 +137,7 @@ static void put_keys(int count, const char *owner, uint64_t lease)
 static void ranges_owners_and_leases_that_take_keys_are_always_logged(void **state)
 {
     (void)state;
-    put_keys(2, NULL, 0);
+    put_keys(2, nullptr, 0);
     secure_expect(
         secure_txn("web",
                    "{'then':[['clear','web/x'],['clear','web/k/'],['put','web/o','']]}"),
@@ -149,7 +149,7 @@ static void ranges_owners_and_leases_that_take_keys_are_always_logged(void **sta
     lease.command.op.lease = 7;
     lease.command.op.amount = 500000;
     secure_expect(lease, CS_CREATED, "");
-    put_keys(AUDIT_MANY_KEYS, NULL, 7);
+    put_keys(AUDIT_MANY_KEYS, nullptr, 7);
     lease = secure_request("web", OP_LEASE_REVOKE, "");
     lease.command.op.lease = 7;
     secure_expect(lease, CS_DELETED, "");
@@ -218,7 +218,7 @@ static void the_names_of_owned_keys_are_bounded(void **state)
 static void routine_deletions_neither_flood_the_log_nor_hide_a_large_one(void **state)
 {
     (void)state;
-    const struct service_callbacks none = {0};
+    const struct service_callbacks none = {};
     struct audit audit = {.callbacks = &none};
     const struct write_effect routine = {.deleted_count = 20};
     const struct write_effect large = {.deleted_count = 40};
@@ -237,8 +237,8 @@ static void routine_deletions_neither_flood_the_log_nor_hide_a_large_one(void **
 static void long_keys_are_cut_so_that_the_result_fits_the_line(void **state)
 {
     (void)state;
-    char key[600] = {0};
-    struct cs_buffer json = {0};
+    char key[600] = {};
+    struct cs_buffer json = {};
     memset(key, 0x7f, sizeof key - 1);
     buffer_append(&json, "{'then':[", 9);
     for (int i = 0; i < 5; i++) {
@@ -402,7 +402,7 @@ static void every_node_logs_a_write_with_its_whole_effect(void **state)
 static void a_token_is_logged_with_all_its_rights(void **state)
 {
     (void)state;
-    struct cs_buffer json = {0};
+    struct cs_buffer json = {};
     text_append(&json, "{'monitor':true,'write':[{'base64':'/w=='}],'read':[");
     for (int i = 0; i < 20; i++) {
         char prefix[256];
@@ -475,7 +475,7 @@ static void a_token_in_place_of_a_name_is_not_logged(void **state)
 static void a_refusal_names_the_key_that_was_missed(void **state)
 {
     (void)state;
-    struct request get = secure_request(NULL, OP_GET, "k");
+    struct request get = secure_request(nullptr, OP_GET, "k");
     get.caller = secure_caller("no one", CREDENTIAL_NAME);
     secure_expect(get, CS_UNAUTHORIZED, "");
     secure_expect(secure_txn("web", "{'then':[['delete','web/k'],['delete','db/k']]}"),
@@ -491,7 +491,7 @@ static void refusals_beyond_the_limit_are_only_counted(void **state)
 {
     (void)state;
     for (int i = 0; i < AUDIT_PERIOD_REFUSALS + 15; i++) {
-        secure_expect(secure_request(NULL, OP_GET, "k"), CS_UNAUTHORIZED, "");
+        secure_expect(secure_request(nullptr, OP_GET, "k"), CS_UNAUTHORIZED, "");
     }
     secure_expect(secure_request("web", OP_GET, "k"), CS_FORBIDDEN, "");
     assert_int_equal(count_logged("user=-"), AUDIT_PERIOD_REFUSALS);
@@ -499,7 +499,7 @@ static void refusals_beyond_the_limit_are_only_counted(void **state)
     nodes_run(secure.nodes, 2ULL * AUDIT_PERIOD_MS);
     assert_int_equal(count_logged("event=refusals_not_logged"), 1);
     assert_int_equal(count_logged("event=refusals_not_logged count=15\n"), 1);
-    secure_expect(secure_request(NULL, OP_GET, "k"), CS_UNAUTHORIZED, "");
+    secure_expect(secure_request(nullptr, OP_GET, "k"), CS_UNAUTHORIZED, "");
     assert_int_equal(count_logged("user=-"), AUDIT_PERIOD_REFUSALS + 1);
 }
 
@@ -529,5 +529,5 @@ int main(void)
         SECURE_TEST(a_refusal_names_the_key_that_was_missed),
         SECURE_TEST(refusals_beyond_the_limit_are_only_counted),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

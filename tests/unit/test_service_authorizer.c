@@ -21,7 +21,7 @@ static void expect_metric(const char *line)
 
 static struct request whoami(const char *name, uint32_t kind)
 {
-    struct request request = secure_request(NULL, OP_WHOAMI, "");
+    struct request request = secure_request(nullptr, OP_WHOAMI, "");
     request.caller = secure_caller(name, kind);
     return request;
 }
@@ -54,11 +54,12 @@ static void a_credential_counts_only_as_its_own_kind_and_length(void **state)
 static void strangers_learn_nothing_from_a_refusal(void **state)
 {
     (void)state;
-    secure_assert_bare(secure_expect(secure_request(NULL, OP_GET, "db/password"),
+    secure_assert_bare(secure_expect(secure_request(nullptr, OP_GET, "db/password"),
                                      CS_UNAUTHORIZED, "needs a token"));
     secure_assert_bare(secure_expect(secure_request("who", OP_GET, "db/password"),
                                      CS_UNAUTHORIZED, "is unknown"));
-    secure_assert_bare(secure_expect(secure_request(NULL, OP_GET, ""), CS_MALFORMED, ""));
+    secure_assert_bare(
+        secure_expect(secure_request(nullptr, OP_GET, ""), CS_MALFORMED, ""));
     secure_expect(secure_request("web", OP_GET, "db/password"), CS_FORBIDDEN, "");
     expect_metric("consens_access_refused_total{reason=\"missing\"} 1\n"
                   "consens_access_refused_total{reason=\"unknown\"} 1\n"
@@ -112,9 +113,9 @@ static void a_suspended_user_learns_only_why_it_is_refused(void **state)
 
     const struct caller ops = secure_caller("ops", CREDENTIAL_KEY);
     struct service *service = service_of(secure.leader);
-    assert_int_equal(service_identify(service, &ops, NULL), SERVICE_KNOWN);
+    assert_int_equal(service_identify(service, &ops, nullptr), SERVICE_KNOWN);
     secure_set_mode(SERVICE_OPEN, false); // here, a connection has all rights
-    assert_int_equal(service_identify(service, &ops, NULL), SERVICE_UNKNOWN);
+    assert_int_equal(service_identify(service, &ops, nullptr), SERVICE_UNKNOWN);
 }
 
 static void a_confirmed_token_works_at_once_on_a_node_that_lags(void **state)
@@ -135,15 +136,15 @@ static void an_open_cluster_ignores_credentials_and_has_no_tokens(void **state)
     const struct caller root = secure_caller("root", CREDENTIAL_KEY);
     const struct caller web = secure_caller("web", CREDENTIAL_KEY);
     struct service *service = service_of(secure.leader);
-    assert_int_equal(service_identify(service, &root, NULL), SERVICE_KNOWN);
-    assert_int_equal(service_identify(service, &web, NULL), SERVICE_UNKNOWN);
+    assert_int_equal(service_identify(service, &root, nullptr), SERVICE_KNOWN);
+    assert_int_equal(service_identify(service, &web, nullptr), SERVICE_UNKNOWN);
     secure_expect(secure_request("who", OP_GET, "db/password"), CS_OK, "hunter2");
     secure_expect(secure_request("web", OP_STATUS, ""), CS_OK, "\"security\":\"open\"");
     secure_expect(secure_token_add("root", "new", "{'monitor':true}"), CS_FORBIDDEN,
                   "has no secret");
-    secure_expect(secure_request(NULL, OP_TOKENS, ""), CS_FORBIDDEN, "has no secret");
-    secure_expect(secure_request(NULL, OP_WHOAMI, ""), CS_FORBIDDEN, "has no secret");
-    secure_expect(secure_request(NULL, OP_LEADER, "none"), CS_MALFORMED, "");
+    secure_expect(secure_request(nullptr, OP_TOKENS, ""), CS_FORBIDDEN, "has no secret");
+    secure_expect(secure_request(nullptr, OP_WHOAMI, ""), CS_FORBIDDEN, "has no secret");
+    secure_expect(secure_request(nullptr, OP_LEADER, "none"), CS_MALFORMED, "");
     assert_string_equal((const char *)secure.audit.data, "");
 }
 
@@ -151,15 +152,16 @@ static void a_mixed_cluster_checks_only_those_who_present_a_credential(void **st
 {
     (void)state;
     secure_set_mode(SERVICE_MIXED, false);
-    secure_expect(secure_request(NULL, OP_GET, "db/password"), CS_OK, "hunter2");
-    secure_expect(secure_request(NULL, OP_STATUS, ""), CS_OK, "[\"insecure is set");
-    secure_expect(secure_request(NULL, OP_READY, ""), CS_OK, "");
+    secure_expect(secure_request(nullptr, OP_GET, "db/password"), CS_OK, "hunter2");
+    secure_expect(secure_request(nullptr, OP_STATUS, ""), CS_OK, "[\"insecure is set");
+    secure_expect(secure_request(nullptr, OP_READY, ""), CS_OK, "");
     secure_expect(secure_request("web", OP_GET, "db/password"), CS_FORBIDDEN, "");
     secure_expect(secure_request("who", OP_GET, "db/password"), CS_UNAUTHORIZED, "");
-    secure_expect(secure_token_add(NULL, "new", "{'admin':true}"), CS_UNAUTHORIZED, "");
-    secure_expect(secure_request(NULL, OP_TOKEN_RM, "web"), CS_UNAUTHORIZED, "");
-    secure_expect(secure_request(NULL, OP_TOKENS, ""), CS_UNAUTHORIZED, "");
-    secure_expect(secure_request(NULL, OP_WHOAMI, ""), CS_UNAUTHORIZED, "");
+    secure_expect(secure_token_add(nullptr, "new", "{'admin':true}"), CS_UNAUTHORIZED,
+                  "");
+    secure_expect(secure_request(nullptr, OP_TOKEN_RM, "web"), CS_UNAUTHORIZED, "");
+    secure_expect(secure_request(nullptr, OP_TOKENS, ""), CS_UNAUTHORIZED, "");
+    secure_expect(secure_request(nullptr, OP_WHOAMI, ""), CS_UNAUTHORIZED, "");
     expect_metric("\nconsens_requests_without_credential_total 2\n");
 }
 
@@ -167,12 +169,12 @@ static void open_requests_without_a_credential_are_counted(void **state)
 {
     (void)state;
     secure_set_mode(SERVICE_MIXED, false);
-    struct request poll = secure_request(NULL, OP_GET, "none");
+    struct request poll = secure_request(nullptr, OP_GET, "none");
     poll.wait_ms = 1000;
     (void)secure_send(secure.leader, poll);
     (void)secure_send(secure.leader, secure_request("root", OP_WATCH, "web/"));
     const struct request cancel = {
-        .ticket = secure_send(secure.leader, secure_request(NULL, OP_WATCH, "web/")),
+        .ticket = secure_send(secure.leader, secure_request(nullptr, OP_WATCH, "web/")),
         .command.op.number = OP_CANCEL};
     expect_metric("\nconsens_requests_without_credential_open 2\n");
     nodes_request(secure.nodes, secure.leader, &cancel);
@@ -245,7 +247,7 @@ static void strangers_fill_only_their_own_small_table(void **state)
     uint64_t first = secure.nodes->last_ticket + 1;
     for (uint32_t i = 0; i < 100; i++) {
         uint64_t ticket = secure_send(secure.leader, secure_request("who", OP_GET, "k"));
-        assert_int_equal(nodes_answer_to(secure.nodes, ticket) != NULL,
+        assert_int_equal(nodes_answer_to(secure.nodes, ticket) != nullptr,
                          i >= POSTPONED_CREDENTIAL_MAX);
     }
     assert_int_equal(service_of(secure.leader)->responder.waiters.count, 0);
@@ -262,7 +264,7 @@ static void strangers_hold_few_large_values(void **state)
     put.command.op.value = view_of(VALUE, sizeof VALUE);
     for (uint32_t i = 0; i < 10; i++) { // the table is empty again after five
         uint64_t ticket = secure_send(secure.leader, put);
-        assert_int_equal(nodes_answer_to(secure.nodes, ticket) != NULL, i % 5 == 4);
+        assert_int_equal(nodes_answer_to(secure.nodes, ticket) != nullptr, i % 5 == 4);
         nodes_run(secure.nodes, i % 5 == 4 ? 10 : 0);
     }
 }
@@ -290,7 +292,7 @@ static void a_handshake_is_refused_only_after_a_barrier(void **state)
     struct service *service = service_of(secure.follower);
     const struct caller late = secure_caller("late", CREDENTIAL_KEY);
     const struct caller stranger = secure_caller("who", CREDENTIAL_KEY);
-    uint64_t barriers[2] = {0};
+    uint64_t barriers[2] = {};
     secure_cut_follower(true);
     secure_add("late", "{'monitor':true}");
     for (int i = 0; i < 2; i++) {
@@ -304,7 +306,7 @@ static void a_handshake_is_refused_only_after_a_barrier(void **state)
     nodes_run(secure.nodes, 500);
     assert_int_equal(service_identify(service, &late, &barriers[0]), SERVICE_KNOWN);
     assert_int_equal(service_identify(service, &stranger, &barriers[1]), SERVICE_UNKNOWN);
-    assert_int_equal(service_identify(service, &stranger, NULL), SERVICE_UNKNOWN);
+    assert_int_equal(service_identify(service, &stranger, nullptr), SERVICE_UNKNOWN);
 }
 
 static void describe(void *context, struct security_stats *out)
@@ -349,5 +351,5 @@ int main(void)
         SECURE_TEST(a_handshake_is_refused_only_after_a_barrier),
         SECURE_TEST(the_figures_of_the_node_reach_status_and_metrics),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -35,7 +35,7 @@ static void only_administrators_see_and_brake_callers(void **state)
     secure_add("eye", "{'monitor':true}");
     secure_expect(secure_request("eye", OP_CALLERS, ""), CS_FORBIDDEN, "admin");
     secure_expect(brake_of("eye", STOP_WEB), CS_FORBIDDEN, "admin");
-    secure_expect(brake_of(NULL, STOP_WEB), CS_UNAUTHORIZED, "");
+    secure_expect(brake_of(nullptr, STOP_WEB), CS_UNAUTHORIZED, "");
     expect_report("\"user\":\"eye\",\"address\":\"::1\",\"requests\":2,\"refusals\":2,");
 }
 
@@ -73,7 +73,7 @@ static void a_reader_counts_the_waiters_of_all_nodes(void **state)
     secure_expect(secure_request("web", OP_DELETE, "web/lock"), CS_DELETED, "");
     nodes_run(secure.nodes, 100);
     secure_expect(query, CS_OK, "{\"count\":1,\"unreached\":0}");
-    char longest[LIMIT_KEY_BYTES + 1] = {0};
+    char longest[LIMIT_KEY_BYTES + 1] = {};
     memset(longest, 'k', LIMIT_KEY_BYTES);
     secure_expect(secure_request("root", OP_WAITERS, longest), CS_OK, "\"unreached\":2,");
     secure_cut_follower(true);
@@ -85,12 +85,12 @@ static void strangers_cannot_crowd_users_out_of_the_table(void **state)
     (void)state;
     struct caller_usage *usage =
         &secure.nodes->node[secure.leader].service->responder.usage;
-    struct request request = secure_request(NULL, OP_GET, "k");
+    struct request request = secure_request(nullptr, OP_GET, "k");
     char address[16];
     for (int i = 0; i < 2 * USAGE_ROWS_MAX; i++) {
         (void)snprintf(address, sizeof address, "1::%x", (unsigned)i);
         request.caller.address = view_of_text(address);
-        usage_add_denial(usage, &(struct identity){0}, &request);
+        usage_add_denial(usage, &(struct identity){}, &request);
     }
     expect_report("\"callers\":[{\"caller\":\"others\"");
     const struct identity user = {.user = 99, .visibility = SEES_REVISION};
@@ -180,7 +180,7 @@ static void malformed_and_surplus_brakes_are_refused(void **state)
 static void malformed_reports_of_peers_yield_valid_json(void **state)
 {
     (void)state;
-    struct cs_buffer sum = {0};
+    struct cs_buffer sum = {};
     top_json_merge(view_of_text("[\n7\n{\"nodes\":1,\"brakes\":[1,[],{\"nodes\":[]}]}\n"
                                 "{\"callers\":{\"work_us\":5},\"x\":[]}"),
                    &sum);
@@ -259,5 +259,5 @@ int main(void)
         cmocka_unit_test(malformed_reports_of_peers_yield_valid_json),
         SECURE_TEST(slow_requests_share_a_line_without_values),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

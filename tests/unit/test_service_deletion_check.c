@@ -136,7 +136,7 @@ static enum cs_status run_txn(const struct operation *operations, uint32_t in_fi
 {
     const struct branch_size sizes[] = {{.operation_count = in_first},
                                         {.operation_count = 2 - in_first}};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     struct request request = undoable((struct operation){.number = OP_TXN});
     branches_pack(
         &bytes, &(struct branches){.count = 2, .sizes = sizes, .operations = operations});
@@ -195,7 +195,7 @@ static void a_node_that_lags_catches_up_before_it_measures(void **state)
     }
     const uint64_t clear = ask((leader + 1) % 3, undoable(OPERATION(CLEAR, "k")));
     nodes_run(nodes, 5);
-    nodes->filter = NULL;
+    nodes->filter = nullptr;
     assert_int_equal(outcome(clear), CS_NOT_UNDOABLE);
 }
 
@@ -239,5 +239,5 @@ int main(void)
             a_blocking_deletion_is_measured_again_when_its_turn_comes, stop),
         cmocka_unit_test_teardown(a_retry_gets_its_first_response, stop),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -161,13 +161,13 @@ static const struct row {
 
 static uint64_t begin(const struct row *row, uint64_t timeout_ms)
 {
-    (void)accounts_setup(NULL);
+    (void)accounts_setup(nullptr);
     struct request request = row->prepare();
     request.timeout_ms = timeout_ms;
     const struct request_name name = {77, secure_send(secure.follower, request)};
     accounts_run(SETTLE_MS);
     const struct wait_entry *entry = wait_index_find(&service()->responder.index, name);
-    assert_true(entry != NULL && entry->place == row->place);
+    assert_true(entry != nullptr && entry->place == row->place);
     return name.ticket;
 }
 
@@ -180,7 +180,7 @@ static void cancel(uint64_t ticket)
 static void expect_no_share(void)
 {
     for (uint32_t kind = 0; kind < RESOURCES; kind++) {
-        assert_int_equal(share_held_by(kind, &(struct caller_key){0}).total, 0);
+        assert_int_equal(share_held_by(kind, &(struct caller_key){}).total, 0);
     }
     assert_int_equal(memory_used(MEMORY_WATCHES), 0);
 }
@@ -189,12 +189,13 @@ static void expect_ended(const struct row *row, uint64_t ticket, enum cs_status 
 {
     const struct responder *responder = &service()->responder;
     const struct nodes_answer *answer = nodes_answer_to(secure.nodes, ticket);
-    if (answer == NULL || answer->reply.result.status != status) {
+    if (answer == nullptr || answer->reply.result.status != status) {
         fail_msg("row %d: expected %s, got %s", (int)(row - ROWS), status_word(status),
-                 answer != NULL ? status_word(answer->reply.result.status) : "nothing");
+                 answer != nullptr ? status_word(answer->reply.result.status)
+                                   : "nothing");
     }
     assert_int_equal(responder->index.names.count, 0);
-    assert_null(wait_index_next(&responder->index, NULL));
+    assert_null(wait_index_next(&responder->index, nullptr));
     assert_int_equal(service()->postponed.counted_bytes, 0);
     assert_int_equal(service()->logins.count, 0);
     assert_false(long_polls_has_held(&service()->polls));
@@ -271,8 +272,8 @@ static void a_lost_client_gets_no_lock_even_without_a_cancel(void **state)
     for (size_t i = 0; ROWS[i / 2].prepare != held_read; i++) {
         const struct row *row = &ROWS[i / 2];
         uint64_t ticket = begin(row, CLIENT_TIMEOUT_DEFAULT_MS);
-        service()->responder.callbacks.has_left = i % 2 == 0 ? has_left : NULL;
-        service()->responder.callbacks.has_hung_up = i % 2 == 0 ? NULL : is_closed;
+        service()->responder.callbacks.has_left = i % 2 == 0 ? has_left : nullptr;
+        service()->responder.callbacks.has_hung_up = i % 2 == 0 ? nullptr : is_closed;
         if (row->prepare == held_write) {
             accounts_expect(accounts_request(accounts_root, OP_DELETE, "pg/lock"),
                             CS_DELETED, "");
@@ -309,5 +310,5 @@ int main(void)
         cmocka_unit_test(a_lost_client_gets_no_lock_even_without_a_cancel),
         ACCOUNTS_TEST(a_cancel_finds_a_change_whose_password_has_been_hashed),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

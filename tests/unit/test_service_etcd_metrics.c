@@ -67,8 +67,8 @@ static uint64_t sum_of(uint32_t seat, const char *start)
     (void)snprintf(wanted, sizeof wanted, "\n%s", start);
     const char *at = strstr((const char *)answer->value.data, wanted);
     assert_non_null(at);
-    for (; at != NULL; at = strstr(at + 1, wanted)) {
-        sum += strtoull(strchr(at, ' '), NULL, 10);
+    for (; at != nullptr; at = strstr(at + 1, wanted)) {
+        sum += strtoull(strchr(at, ' '), nullptr, 10);
     }
     return sum;
 }
@@ -162,5 +162,5 @@ int main(void)
         TEST(every_node_counts_keys_and_leases),
         TEST(health_checks_learn_of_replicas_and_of_the_quota),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

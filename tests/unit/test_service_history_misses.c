@@ -45,7 +45,7 @@ static bool shows(struct nodes *nodes, uint32_t operation, const char *text)
 {
     const struct nodes_answer *answer =
         nodes_answer_to(nodes, nodes_ask(nodes, 0, operation));
-    return strstr((const char *)answer->value.data, text) != NULL;
+    return strstr((const char *)answer->value.data, text) != nullptr;
 }
 
 static bool warns(struct nodes *nodes)
@@ -79,7 +79,7 @@ static void a_short_history_warns_only_while_clients_miss(void **state)
 static void a_node_without_the_etcd_port_only_counts(void **state)
 {
     (void)state;
-    struct nodes *nodes = begin(NULL);
+    struct nodes *nodes = begin(nullptr);
     assert_int_equal(read_at(nodes, 1), CS_CHANGES_LOST);
     assert_true(shows(nodes, OP_STATUS, "\"misses\":1"));
     assert_false(warns(nodes));
@@ -114,14 +114,14 @@ static uint64_t wall_us(void)
 static void the_reach_is_that_of_reads(void **state)
 {
     (void)state;
-    struct nodes *nodes = begin(NULL);
+    struct nodes *nodes = begin(nullptr);
     assert_true(shows(nodes, OP_STATUS, "\"history_since\":null"));
     clocked = nodes;
     skipped_ms = 3600500 - nodes->now_ms;
     nodes->node[0].service->reads.times.wall_us = wall_us;
     nodes_run(nodes, 17000);
     assert_true(shows(nodes, OP_STATUS, "\"history_since\":\"1970-01-01T01:00:01Z"));
-    char large[4096] = {0};
+    char large[4096] = {};
     memset(large, 'x', sizeof large - 1);
     (void)nodes_await(nodes, nodes_put(nodes, 0, "k", large), 1000);
     (void)nodes_await(nodes, nodes_put(nodes, 0, "other", "v"), 1000);
@@ -146,5 +146,5 @@ int main(void)
         cmocka_unit_test(the_reach_is_that_of_reads),
         cmocka_unit_test(a_compacted_revision_is_no_miss),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

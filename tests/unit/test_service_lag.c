@@ -80,5 +80,5 @@ int main(void)
         TEST(a_write_that_no_quorum_stores_makes_no_node_lag),
         TEST(an_idle_cluster_needs_no_barrier),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

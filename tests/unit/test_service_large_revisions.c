@@ -113,7 +113,7 @@ static void delete_all(void)
 
 static bool is_lost(uint64_t ticket)
 {
-    return nodes_answer_to(nodes, ticket) != NULL;
+    return nodes_answer_to(nodes, ticket) != nullptr;
 }
 
 static void
@@ -189,5 +189,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             a_native_watcher_is_not_resynchronized_by_many_deletions, start, stop),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

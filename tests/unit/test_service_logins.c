@@ -53,15 +53,15 @@ static void a_token_ends_with_its_password_its_user_or_its_secret(void **state)
     struct caller pg = accounts_log_in("pg", "pg");
     accounts_set_password("pg", "pg");
     get_at(secure.leader, pg, CS_UNAUTHORIZED);
-    accounts_change(AUTH_USER_ADD, "tool", NULL);
+    accounts_change(AUTH_USER_ADD, "tool", nullptr);
     const struct caller tool = accounts_log_in("tool", "tool");
-    accounts_change(AUTH_USER_DELETE, "tool", NULL);
-    accounts_change(AUTH_USER_ADD, "tool", NULL);
+    accounts_change(AUTH_USER_DELETE, "tool", nullptr);
+    accounts_change(AUTH_USER_ADD, "tool", nullptr);
     get_at(secure.leader, tool, CS_UNAUTHORIZED);
     pg = accounts_log_in("pg", "pg");
     secure_set_roots("root2", "root");
     get_at(secure.leader, pg, CS_NOT_FOUND);
-    secure_set_roots("root2", NULL);
+    secure_set_roots("root2", nullptr);
     get_at(secure.leader, pg, CS_UNAUTHORIZED);
 }
 
@@ -168,7 +168,7 @@ static void flood(uint32_t count, const char *password, uint32_t source_count)
         (void)snprintf(text, sizeof text, "%llu",
                        (unsigned long long)++secure.nodes->last_ticket);
         struct request request =
-            accounts_login_request("pg", password != NULL ? password : text);
+            accounts_login_request("pg", password != nullptr ? password : text);
         request.ticket = secure.nodes->last_ticket;
         request.caller.source = 1 + i % source_count;
         service_on_request(service_at(secure.leader), FLOOD_CLIENT, &request,
@@ -193,13 +193,13 @@ static void a_flood_is_bounded_and_lets_a_right_login_through(void **state)
 {
     (void)state;
     begin_flood();
-    flood(LOGINS_MAX + 100, NULL, 8);
+    flood(LOGINS_MAX + 100, nullptr, 8);
     assert_int_equal(flood_counts[CS_OVERLOADED], 100);
     uint64_t start_ms = secure.nodes->now_ms;
     accounts_run(1000);
     uint64_t ticket = secure_send(secure.leader, accounts_login_request("pg", "pg"));
     for (int i = 0; i < 10; i++) {
-        flood(100, NULL, 8);
+        flood(100, nullptr, 8);
         accounts_run(100);
     }
     assert_int_equal(nodes_status_of(secure.nodes, ticket), CS_OK);
@@ -215,7 +215,7 @@ static void more_threads_check_at_once_but_allow_no_more_guesses(void **state)
     enum { JOBS = 4, ROUNDS = 10 };
     service_at(secure.leader)->settings.password_jobs = JOBS;
     begin_flood();
-    flood(100, NULL, 8);
+    flood(100, nullptr, 8);
     accounts_run(ACCOUNTS_JOB_MS);
     assert_int_equal(fake_bcrypt_job_count, JOBS);
     accounts_run((uint64_t)ROUNDS * 2 * ACCOUNTS_JOB_MS);
@@ -227,9 +227,9 @@ static void a_known_password_cannot_be_guessed_faster(void **state)
     (void)state;
     (void)accounts_log_in("pg", "pg");
     begin_flood();
-    flood(3000, NULL, 1);
+    flood(3000, nullptr, 1);
     flood(1, "pg", 1);
-    flood(1000, NULL, 1);
+    flood(1000, nullptr, 1);
     accounts_run(100);
     assert_int_equal(flood_counts[CS_OK], 0);
 }
@@ -241,7 +241,7 @@ static void cancelling_allows_no_more_guesses(void **state)
     uint64_t start_ms = secure.nodes->now_ms;
     begin_flood();
     for (int i = 0; i < ROUNDS; i++) {
-        flood(1, NULL, 1);
+        flood(1, nullptr, 1);
         struct request cancel = {.ticket = secure.nodes->last_ticket,
                                  .command.op.number = OP_CANCEL};
         accounts_run(ACCOUNTS_JOB_MS / 2);
@@ -270,5 +270,5 @@ int main(void)
         ACCOUNTS_TEST(cancelling_allows_no_more_guesses),
         ACCOUNTS_TEST(a_wrong_clock_neither_ends_nor_prolongs_a_login),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

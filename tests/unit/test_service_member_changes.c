@@ -38,7 +38,7 @@ static const char *expect(uint64_t ticket, enum cs_status status, const char *pa
 {
     const struct nodes_answer *answer = nodes_await(nodes, ticket, 4000);
     const char *text = (const char *)answer->value.data;
-    if (answer->reply.result.status != status || strstr(text, part) == NULL) {
+    if (answer->reply.result.status != status || strstr(text, part) == nullptr) {
         fail_msg("expected %s with \"%s\", got %s: %s", status_word(status), part,
                  status_word(answer->reply.result.status), text);
     }
@@ -242,5 +242,5 @@ int main(void)
         TEST(the_loss_of_the_quorum_ends_all_requests),
         cmocka_unit_test_teardown(a_founder_that_has_never_voted_can_be_removed, stop),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

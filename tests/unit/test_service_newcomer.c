@@ -40,7 +40,7 @@ static void replace_follower(uint32_t security)
     nodes_run(secure.nodes, 4000);
     nodes_join(secure.nodes, secure.follower, 2);
     secure_set_mode(security, false);
-    secure_set_roots("root", NULL);
+    secure_set_roots("root", nullptr);
     fake_bcrypt_attach(secure.nodes, ACCOUNTS_JOB_MS);
     secure.nodes->filter = hold_back;
     for (int ms = 0; ms < WAIT_MS && replica_applied(newcomer()) < held_slot; ms++) {
@@ -79,7 +79,7 @@ static void a_revoked_token_gets_nothing_but_root_does(void **state)
     accounts_await(send_local(secure_caller("root", CREDENTIAL_HASH), OP_GET, 10), CS_OK,
                    "hunter2");
     uint64_t waiting = send_local(former, OP_GET, WAIT_MS);
-    secure.nodes->filter = NULL;
+    secure.nodes->filter = nullptr;
     accounts_await(waiting, CS_UNAUTHORIZED, "");
 }
 
@@ -89,15 +89,15 @@ static void the_time_before_auth_enable_opens_nothing(void **state)
     static const char ROOT[] = "root\0root";
     const struct caller root = {.kind = CREDENTIAL_PASSWORD,
                                 .credential = view_of(ROOT, sizeof ROOT - 1)};
-    accounts_change(AUTH_DISABLE, NULL, NULL);
+    accounts_change(AUTH_DISABLE, nullptr, nullptr);
     lengthen_log();
-    accounts_change(AUTH_ENABLE, NULL, NULL);
+    accounts_change(AUTH_ENABLE, nullptr, nullptr);
     replace_follower(SERVICE_OPEN);
     assert_false(kv_auth_is_enabled(replica_state(newcomer())));
-    assert_nothing_granted((struct caller){0});
-    uint64_t of_stranger = send_local((struct caller){0}, OP_GET, WAIT_MS);
+    assert_nothing_granted((struct caller){});
+    uint64_t of_stranger = send_local((struct caller){}, OP_GET, WAIT_MS);
     uint64_t of_root = send_local(root, OP_GET, WAIT_MS);
-    secure.nodes->filter = NULL;
+    secure.nodes->filter = nullptr;
     accounts_await(of_stranger, CS_UNAUTHORIZED, "");
     accounts_await(of_root, CS_OK, "hunter2");
 
@@ -111,8 +111,8 @@ static void without_users_the_status_shows_the_progress(void **state)
     (void)state;
     lengthen_log();
     replace_follower(SERVICE_OPEN);
-    accounts_await(send_local((struct caller){0}, OP_STATUS, 10), CS_OK, "");
-    accounts_await(send_local((struct caller){0}, OP_GET, 10), CS_STARTING, "caught up");
+    accounts_await(send_local((struct caller){}, OP_STATUS, 10), CS_OK, "");
+    accounts_await(send_local((struct caller){}, OP_GET, 10), CS_STARTING, "caught up");
 }
 
 /* The follower lacks the new token, so only the watch is postponed (K10). */
@@ -139,5 +139,5 @@ int main(void)
         SECURE_TEST(without_users_the_status_shows_the_progress),
         SECURE_TEST(progress_waits_for_a_postponed_watch),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

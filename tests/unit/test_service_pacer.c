@@ -48,7 +48,7 @@ static uint64_t compare(uint32_t seat, uint32_t source, uint64_t version, uint32
                                         .key = view_of_text("k"),
                                         .end = view_of_text("l"),
                                         .number = version};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     branches_pack(&bytes, &(struct branches){.count = 1,
                                              .sizes = &size,
                                              .conditions = &condition,
@@ -205,7 +205,7 @@ static uint64_t lose_and_time_out(uint32_t follower)
     (void)await_revision(compare(follower, HEAVY, 1, 1));
     nodes->filter = lose_forwards;
     const uint64_t other = time_out(follower);
-    nodes->filter = NULL;
+    nodes->filter = nullptr;
     return other;
 }
 
@@ -266,7 +266,7 @@ static void only_small_requests_pass_a_congested_front(void **state)
     nodes_run(nodes, ETCD_TIMEOUT_MS + 1000);
     assert_null(nodes_answer_to(nodes, txn));
     assert_null(nodes_answer_to(nodes, list));
-    callbacks->is_congested = NULL;
+    callbacks->is_congested = nullptr;
     (void)await_revision(txn);
     assert_int_equal(nodes_await(nodes, list, 100)->reply.list_count, 1);
 }
@@ -288,5 +288,5 @@ int main(void)
         TEST(txns_that_prove_cheap_need_few_slots),
         TEST(only_small_requests_pass_a_congested_front),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

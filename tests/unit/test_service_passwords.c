@@ -29,7 +29,7 @@ expect_at(uint32_t seat, struct caller caller, uint32_t number, enum cs_status s
 static bool is_known(struct caller caller)
 {
     uint64_t ticket = secure_send(secure.leader, accounts_request(caller, OP_WHOAMI, ""));
-    bool has_response = nodes_answer_to(secure.nodes, ticket) != NULL;
+    bool has_response = nodes_answer_to(secure.nodes, ticket) != nullptr;
     (void)accounts_await(ticket, CS_OK, "\"read\":[\"pg/\"],\"write\":[\"pg/\"]");
     return has_response;
 }
@@ -86,10 +86,10 @@ static void a_new_password_holds_at_once_on_a_lagging_node(void **state)
 static void a_password_counts_only_while_auth_is_enabled(void **state)
 {
     (void)state;
-    accounts_change(AUTH_DISABLE, NULL, NULL);
+    accounts_change(AUTH_DISABLE, nullptr, nullptr);
     expect_at(secure.follower, AS("pg", "wrong"), OP_GET, CS_NOT_FOUND);
     secure_cut_follower(true);
-    accounts_change(AUTH_ENABLE, NULL, NULL);
+    accounts_change(AUTH_ENABLE, nullptr, nullptr);
     uint64_t ticket =
         secure_send(secure.follower, accounts_request(AS("pg", "pg"), OP_PUT, "pg/k"));
     secure_cut_follower(false);
@@ -135,11 +135,11 @@ static bool is_forbidden(struct request request)
 {
     request.timeout_ms = 300;
     uint64_t ticket = secure_send(secure.leader, request);
-    for (int i = 0; i < 200 && nodes_answer_to(secure.nodes, ticket) == NULL; i++) {
+    for (int i = 0; i < 200 && nodes_answer_to(secure.nodes, ticket) == nullptr; i++) {
         accounts_run(1);
     }
     const struct nodes_answer *answer = nodes_answer_to(secure.nodes, ticket);
-    enum cs_status status = answer != NULL ? answer->reply.result.status : CS_OK;
+    enum cs_status status = answer != nullptr ? answer->reply.result.status : CS_OK;
     assert_int_not_equal(status, CS_UNAUTHORIZED);
     return status == CS_FORBIDDEN;
 }
@@ -166,8 +166,8 @@ static void add_account(const char *name, enum permission_type type)
     const struct auth_change grant = {
         AUTH_ROLE_GRANT, .role = view_of_text(name),
         .permission = {type, view_of_text("k/"), view_of_text("k0")}};
-    accounts_change(AUTH_USER_ADD, name, NULL);
-    accounts_change(AUTH_ROLE_ADD, NULL, name);
+    accounts_change(AUTH_USER_ADD, name, nullptr);
+    accounts_change(AUTH_ROLE_ADD, nullptr, name);
     accounts_change(AUTH_USER_GRANT, name, name);
     accounts_expect(accounts_change_request(accounts_root, grant), CS_OK, "");
 }
@@ -254,23 +254,24 @@ static void every_operation_and_option_needs_its_rights(void **state)
         if (op_exists(number) && number != OP_CANCEL && number != OP_TXN &&
             number != OP_LOGIN) {
             const struct request request =
-                secure_request(NULL, number, op_takes(number, TAKES_KEY) ? "k/" : "");
+                secure_request(nullptr, number, op_takes(number, TAKES_KEY) ? "k/" : "");
             expect_need(request, need_of(number), "alone");
             try_options(request, need_of(number));
         }
     }
-    expect_need(secure_request(NULL, OP_LIST, "k"), ROOT, "of a wider prefix");
-    expect_need(secure_request(NULL, OP_CLEAR, ""), ROOT, "of all keys");
-    expect_need(secure_txn(NULL, "{'then':[['put','k/a','v']]}"), WRITE, "put");
-    expect_need(secure_txn(NULL, "{'then':[],'else':[['incr','k/a',1]]}"), BOTH, "incr");
-    expect_need(secure_txn(NULL, "{'then':[['delete','k/a'],['get','k/b']]}"), BOTH,
+    expect_need(secure_request(nullptr, OP_LIST, "k"), ROOT, "of a wider prefix");
+    expect_need(secure_request(nullptr, OP_CLEAR, ""), ROOT, "of all keys");
+    expect_need(secure_txn(nullptr, "{'then':[['put','k/a','v']]}"), WRITE, "put");
+    expect_need(secure_txn(nullptr, "{'then':[],'else':[['incr','k/a',1]]}"), BOTH,
+                "incr");
+    expect_need(secure_txn(nullptr, "{'then':[['delete','k/a'],['get','k/b']]}"), BOTH,
                 "get");
-    expect_need(secure_txn(NULL, "{'then':[['delete','k/a',{'prev':true}]]}"), BOTH,
+    expect_need(secure_txn(nullptr, "{'then':[['delete','k/a',{'prev':true}]]}"), BOTH,
                 "prev");
-    expect_need(
-        secure_txn(NULL, "{'if':[['value','k/a','=','v']],'then':[['put','k/a','v']]}"),
-        BOTH, "if");
-    expect_need(secure_txn(NULL, "{'then':[],'else':[['list','k']]}"), ROOT, "list");
+    expect_need(secure_txn(nullptr,
+                           "{'if':[['value','k/a','=','v']],'then':[['put','k/a','v']]}"),
+                BOTH, "if");
+    expect_need(secure_txn(nullptr, "{'then':[],'else':[['list','k']]}"), ROOT, "list");
 }
 
 int main(void)
@@ -284,5 +285,5 @@ int main(void)
         cmocka_unit_test(a_prefix_is_taken_only_if_it_is_whole),
         ACCOUNTS_TEST(every_operation_and_option_needs_its_rights),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -64,7 +64,7 @@ int main(void)
         cmocka_unit_test(places_are_bounded_in_time_and_number),
     };
     queue_positions_init(&places);
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, nullptr, nullptr);
     queue_positions_fini(&places);
     return failed;
 }

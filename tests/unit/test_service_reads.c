@@ -164,9 +164,9 @@ static void counts_are_exact_while_every_turn_overwrites_the_history(void **stat
     // A short scan does not wait for the long ones.
     const uint64_t few = READ(LIST, "k008999", OWNED_COUNT, LOCAL);
     uint32_t turn_count = 0;
-    while (nodes_answer_to(nodes, tickets[COUNTS - 1]) == NULL) {
-        assert_true(nodes_answer_to(nodes, tickets[0]) == NULL ||
-                    nodes_answer_to(nodes, few) != NULL);
+    while (nodes_answer_to(nodes, tickets[COUNTS - 1]) == nullptr) {
+        assert_true(nodes_answer_to(nodes, tickets[0]) == nullptr ||
+                    nodes_answer_to(nodes, few) != nullptr);
         fill_owned(100);
         nodes_flush(nodes, 0);
         assert_in_range(++turn_count, 1, 2000);
@@ -236,7 +236,7 @@ ask_txn(struct operation step, uint64_t version, struct request request)
                                         .relation = RELATION_EQUAL,
                                         .key = step.key,
                                         .number = version};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     branches_pack(&bytes, &(struct branches){.count = 1,
                                              .sizes = &size,
                                              .conditions = &condition,
@@ -269,7 +269,7 @@ static void a_reading_txn_stays_out_of_the_log_and_has_the_same_response(void **
         assert_int_equal(view_compare(got.detail, logged.detail), 0);
     }
     const cs_slot before = replica_applied(replica);
-    (void)ask_txn(OPERATION(DELETE, "a"), 1, (struct request){0});
+    (void)ask_txn(OPERATION(DELETE, "a"), 1, (struct request){});
     assert_true(replica_applied(replica) > before);
 }
 
@@ -306,5 +306,5 @@ int main(void)
         TEST(a_waiting_list_sees_a_key_that_was_created_during_its_scan),
         TEST(a_reading_txn_stays_out_of_the_log_and_has_the_same_response),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

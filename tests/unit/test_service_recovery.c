@@ -352,5 +352,5 @@ int main(void)
         ON_NODE(a_watch_may_start_at_the_revision_of_a_restore),
         ON_NODE(a_recovery_is_exact_and_fails_only_for_a_gap),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -27,10 +27,10 @@ static enum cs_status ask(uint32_t number, struct cs_view key, struct cs_view va
 
 static enum cs_status change(uint32_t kind, struct member_entry entry)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     entry_change_pack(&value, &(struct entry_change){kind, 1, 1, {entry}});
     enum cs_status status =
-        ask(OP_MEMBER_ENTRY, view_of(NULL, 0), view_of_buffer(&value));
+        ask(OP_MEMBER_ENTRY, view_of(nullptr, 0), view_of_buffer(&value));
     buffer_fini(&value);
     return status;
 }
@@ -65,10 +65,10 @@ static void restart_as_etcd(uint32_t count)
     nodes->is_as_etcd = true;
     for (uint32_t seat = 0; seat < count; seat++) {
         nodes_kill(nodes, seat);
-        nodes_start(nodes, seat, &(struct paxos_recovered){0}, 1);
+        nodes_start(nodes, seat, &(struct paxos_recovered){}, 1);
     }
     (void)nodes_run_until_led(nodes);
-    assert_int_equal(ask(OP_LEADER, view_of_text("n1"), view_of(NULL, 0)), CS_OK);
+    assert_int_equal(ask(OP_LEADER, view_of_text("n1"), view_of(nullptr, 0)), CS_OK);
 }
 
 static int stop(void **state)
@@ -119,7 +119,8 @@ static void an_added_learner_waits_for_its_promotion(void **state)
     assert_int_equal(reserve(ID, "http://n3", true), CS_OK);
     join(2, JOIN_MS);
     assert_int_equal(member_kind_of(first(), 2), MEMBER_KIND_REPLICA);
-    assert_int_equal(ask(OP_MEMBER_PROMOTE, view_of_text("n3"), view_of(NULL, 0)), CS_OK);
+    assert_int_equal(ask(OP_MEMBER_PROMOTE, view_of_text("n3"), view_of(nullptr, 0)),
+                     CS_OK);
     nodes_run(nodes, JOIN_MS);
     assert_int_equal(replica_view(first())->voters, 7);
 }
@@ -129,7 +130,8 @@ static void a_removed_member_stays_out_until_it_is_added(void **state)
     (void)state;
     restart_as_etcd(3);
     nodes_kill(nodes, 2);
-    assert_int_equal(ask(OP_MEMBER_REMOVE, view_of_text("n3"), view_of(NULL, 0)), CS_OK);
+    assert_int_equal(ask(OP_MEMBER_REMOVE, view_of_text("n3"), view_of(nullptr, 0)),
+                     CS_OK);
     join(2, REFUSAL_MS);
     assert_null(find("n3"));
     assert_int_equal(replica_view(first())->members, 3);
@@ -230,5 +232,5 @@ int main(void)
         cmocka_unit_test_teardown(a_restore_drops_the_table_unless_it_is_a_takeover,
                                   stop),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

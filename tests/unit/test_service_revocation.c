@@ -130,7 +130,7 @@ static void dropping_a_secret_revokes_only_its_root_token(void **state)
     secure_set_roots("root2", "root");
     nodes_run(secure.nodes, 20);
     assert_null(nodes_answer_to(secure.nodes, old));
-    secure_set_roots("root2", NULL);
+    secure_set_roots("root2", nullptr);
     assert_int_equal(service_next_tick_ms(secure.nodes->node[secure.leader].service),
                      secure.nodes->now_ms);
     nodes_flush(secure.nodes, secure.leader);
@@ -145,7 +145,7 @@ static void a_write_in_flight_gets_its_outcome_but_does_not_wait(void **state)
     uint64_t put = secure_send(secure.leader, secure_request("root", OP_PUT, "k"));
     uint64_t lock = secure_send(secure.leader, waiting("root", OP_PUT, "db/password"));
     nodes_flush(secure.nodes, secure.leader);
-    secure_set_roots("root2", NULL);
+    secure_set_roots("root2", nullptr);
     nodes_flush(secure.nodes, secure.leader);
     secure_await(put, CS_CREATED, "");
     assert_revoked(lock);
@@ -232,7 +232,7 @@ static void a_removal_stops_the_orders_that_wait(void **state)
     nodes_run(secure.nodes, 50);
     secure_remove("ops");
     nodes_run(secure.nodes, 10);
-    secure.nodes->filter = NULL;
+    secure.nodes->filter = nullptr;
     secure_await(demotion, CS_UNKNOWN, "revoked during this request");
     secure_await(transfer, CS_UNKNOWN, "revoked during this request");
     secure_await(limit, CS_UNKNOWN, "revoked during this request");
@@ -315,7 +315,7 @@ static void a_blocked_write_of_a_dropped_root_is_not_tried_again(void **state)
     uint64_t lock = secure_send(secure.leader, waiting("root", OP_PUT, "db/password"));
     nodes_run(secure.nodes, 20);
     delay_the_sweep();
-    secure_set_roots("root2", NULL);
+    secure_set_roots("root2", nullptr);
     secure_expect(secure_request("root2", OP_DELETE, "db/password"), CS_DELETED, "");
     secure_await(lock, CS_UNAUTHORIZED, "revoked");
     secure_expect(secure_request("root2", OP_GET, "db/password"), CS_NOT_FOUND, "");
@@ -329,7 +329,7 @@ static void a_sweep_of_many_watches_takes_several_turns(void **state)
     }
     uint64_t last = secure_send(secure.leader, secure_request("root", OP_WATCH, ""));
     nodes_run(secure.nodes, 100);
-    secure_set_roots("root2", NULL);
+    secure_set_roots("root2", nullptr);
     nodes_flush(secure.nodes, secure.leader);
     nodes_flush(secure.nodes, secure.leader);
     assert_null(nodes_answer_to(secure.nodes, last));
@@ -359,5 +359,5 @@ int main(void)
         SECURE_TEST(a_blocked_write_of_a_dropped_root_is_not_tried_again),
         SECURE_TEST(a_sweep_of_many_watches_takes_several_turns),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

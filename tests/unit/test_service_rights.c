@@ -77,13 +77,13 @@ static enum cs_status find_refusal(const char *name, uint32_t number)
     const uint64_t ticket = secure_send(secure.leader, request);
     nodes_run(secure.nodes, 10);
     const struct nodes_answer *answer = nodes_answer_to(secure.nodes, ticket);
-    enum cs_status status = answer != NULL ? answer->reply.result.status : CS_OK;
+    enum cs_status status = answer != nullptr ? answer->reply.result.status : CS_OK;
     return status == CS_UNAUTHORIZED || status == CS_FORBIDDEN ? status : CS_OK;
 }
 
 static void try_all_callers(uint32_t number)
 {
-    static const char *const NAMES[] = {NULL,     "web",     "reader",
+    static const char *const NAMES[] = {nullptr,  "web",     "reader",
                                         "writer", "monitor", "ops"};
     assert_int_not_equal(ADMITTED[number], 0);
     for (uint32_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
@@ -400,7 +400,7 @@ static void an_exact_watch_needs_only_its_key(void **state)
 static void ready_tells_a_stranger_only_its_status(void **state)
 {
     (void)state;
-    secure_assert_bare(secure_expect(secure_request(NULL, OP_READY, ""), CS_OK, ""));
+    secure_assert_bare(secure_expect(secure_request(nullptr, OP_READY, ""), CS_OK, ""));
     secure_assert_bare(secure_expect(secure_request("who", OP_READY, ""), CS_OK, ""));
     assert_int_not_equal(
         secure_expect(secure_request("web", OP_READY, ""), CS_OK, "")->reply.leader.bytes,
@@ -409,7 +409,7 @@ static void ready_tells_a_stranger_only_its_status(void **state)
     nodes_kill(secure.nodes, (secure.follower + 1) % 3);
     nodes_run(secure.nodes, 3000);
     secure_assert_bare(
-        secure_expect(secure_request(NULL, OP_READY, ""), CS_NO_QUORUM, ""));
+        secure_expect(secure_request(nullptr, OP_READY, ""), CS_NO_QUORUM, ""));
 }
 
 static void only_a_monitor_learns_the_state_of_the_nodes_from_an_error(void **state)
@@ -471,5 +471,5 @@ int main(void)
         SECURE_TEST(only_a_monitor_learns_the_state_of_the_nodes_from_an_error),
         SECURE_TEST(only_a_monitor_learns_the_load_from_an_error),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -20,7 +20,7 @@ static struct nodes *start(struct paxos_id cluster_id)
     struct nodes *nodes = nodes_new(3);
     nodes->cluster_id = cluster_id;
     nodes_kill(nodes, 0); // seat 0 chooses the id
-    nodes_start(nodes, 0, &(struct paxos_recovered){0}, 1);
+    nodes_start(nodes, 0, &(struct paxos_recovered){}, 1);
     return nodes;
 }
 
@@ -102,7 +102,7 @@ static void only_half_of_the_sessions_are_spare(void **state)
     struct nodes *nodes = nodes_new(1);
     nodes->batch_commands_max = SESSIONS_PER_SLOT;
     nodes_kill(nodes, 0);
-    nodes_start(nodes, 0, &(struct paxos_recovered){0}, 1);
+    nodes_start(nodes, 0, &(struct paxos_recovered){}, 1);
     const uint32_t leader = nodes_run_until_led(nodes);
     const struct command open = {.op.number = OP_SESSION};
     for (uint32_t count = 1; count <= LIMIT_SESSIONS / 2; count++) {
@@ -132,5 +132,5 @@ int main(void)
         cmocka_unit_test(a_cluster_of_an_earlier_release_keeps_its_ids),
         cmocka_unit_test(only_half_of_the_sessions_are_spare),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -29,7 +29,7 @@ static const char *member_of_db(uint32_t number)
 static bool is_refused(uint64_t ticket)
 {
     const struct nodes_answer *answer = nodes_answer_to(secure.nodes, ticket);
-    return answer != NULL && answer->reply.result.status == CS_OVERLOADED;
+    return answer != nullptr && answer->reply.result.status == CS_OVERLOADED;
 }
 
 static void reads_that_wait_for_a_revision_stop_only_their_team(void **state)
@@ -125,5 +125,5 @@ int main(void)
         TEST(forwarded_writes_of_one_team_leave_room_at_the_leader),
         TEST(the_leader_logs_a_capacity_that_all_nodes_keep_to),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

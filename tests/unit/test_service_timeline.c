@@ -31,7 +31,7 @@ static uint64_t draw(struct world *world, uint64_t bound)
 
 static void reload(struct timeline *timeline)
 {
-    struct cs_buffer file = {0};
+    struct cs_buffer file = {};
     timeline_pack(timeline, CLUSTER, &file);
     timeline_fini(timeline);
     assert_true(timeline_unpack(timeline, CLUSTER, view_of_buffer(&file)));
@@ -153,7 +153,7 @@ static void a_busy_table_is_bounded_and_reaches_as_far_as_the_history(void **sta
                  {86400, 86400, 100000},
                  {UINT32_MAX, 864000, TIMELINE_SPANS_MAX}};
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
-        struct timeline timeline = {0};
+        struct timeline timeline = {};
         for (uint64_t s = 1; s < 1300000; s++) {
             add(&timeline, s, s, s > CASES[i].history_s ? s - CASES[i].history_s : 0);
             assert_true(timeline.spans.bytes <=
@@ -173,7 +173,7 @@ static void a_busy_table_is_bounded_and_reaches_as_far_as_the_history(void **sta
 static void the_oldest_runs_are_dropped(void **state)
 {
     (void)state;
-    struct timeline timeline = {0};
+    struct timeline timeline = {};
     for (uint64_t run = 1; run <= 1000; run++) {
         add(&timeline, 10 * run, run, 0);
         add(&timeline, 10 * run + 1, run, 0);
@@ -190,7 +190,7 @@ static void the_oldest_runs_are_dropped(void **state)
 static void a_revision_that_falls_voids_the_table(void **state)
 {
     (void)state;
-    struct timeline timeline = {0};
+    struct timeline timeline = {};
     add(&timeline, 1, 9, 0);
     add(&timeline, 2, 9, 0);
     restart(&timeline);
@@ -202,8 +202,8 @@ static void a_revision_that_falls_voids_the_table(void **state)
 static void a_file_that_is_cut_damaged_or_foreign_is_void(void **state)
 {
     (void)state;
-    struct timeline timeline = {0};
-    struct cs_buffer file = {0};
+    struct timeline timeline = {};
+    struct cs_buffer file = {};
     for (uint64_t s = 1; s < 5; s++) {
         add(&timeline, s, s, 0);
     }
@@ -223,7 +223,7 @@ static void a_file_that_is_cut_damaged_or_foreign_is_void(void **state)
 static void the_seconds_after_the_last_save_are_a_gap(void **state)
 {
     (void)state;
-    struct timeline timeline = {0};
+    struct timeline timeline = {};
     for (uint64_t s = 1; s <= 3; s++) {
         add(&timeline, s, 9, 0);
     }
@@ -245,5 +245,5 @@ int main(void)
         cmocka_unit_test(a_revision_that_falls_voids_the_table),
         cmocka_unit_test(a_file_that_is_cut_damaged_or_foreign_is_void),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -87,7 +87,7 @@ static void
 set(const char *caller, const char *name, const char *json, enum cs_status status)
 {
     struct request request = secure_token_add(caller, name, json);
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     struct user change;
     struct error error;
     assert_true(user_unpack_request(&request.command.op, &change, &error));
@@ -467,7 +467,7 @@ static void a_parent_manages_only_its_children(void **state)
 static void a_certificate_names_no_child(void **state)
 {
     (void)state;
-    struct request request = secure_request(NULL, OP_WHOAMI, "");
+    struct request request = secure_request(nullptr, OP_WHOAMI, "");
     request.caller = secure_caller("pay", CREDENTIAL_NAME);
     secure_expect(request, CS_OK, "");
     request.caller = secure_caller("pay/ci", CREDENTIAL_NAME);
@@ -603,7 +603,7 @@ static void a_lease_cannot_keep_a_key_that_its_token_has_lost(void **state)
 static void set_quota_if(uint64_t fingerprint, uint64_t bytes, enum cs_status status)
 {
     struct request request = secure_request("root", OP_TOKEN_SET, "pay");
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     user_pack_change(&value, &(struct user){.given = USER_QUOTA,
                                             .quota_bytes = bytes,
                                             .if_fingerprint = fingerprint});
@@ -663,7 +663,7 @@ static void a_client_sets_none_of_the_clusters_fields(void **state)
     struct user user;
     struct error error;
     for (size_t i = 0; i < sizeof forged / sizeof *forged; i++) {
-        struct cs_buffer value = {0};
+        struct cs_buffer value = {};
         user_pack(&value, &forged[i]);
         const struct operation add = {.number = OP_TOKEN_ADD,
                                       .key = view_of_text("a"),
@@ -712,5 +712,5 @@ int main(void)
         TERMS_TEST(the_list_has_the_origin_and_the_last_use_to_within_an_hour),
         cmocka_unit_test(a_client_sets_none_of_the_clusters_fields),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -96,5 +96,5 @@ int main(void)
         cmocka_unit_test(anything_else_is_refused),
         cmocka_unit_test(any_fraction_is_rounded_up_to_a_byte),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

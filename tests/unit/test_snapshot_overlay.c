@@ -76,7 +76,7 @@ static struct snapshot_notice give(struct snapshot_worker *worker,
 static void save(size_t early_chunks)
 {
     struct snapshot_worker *worker = snapshot_worker_new(&node->files, KV_RECORD_NEWEST);
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     kv_save_begin(kv, &records);
     put_chunks(early_chunks);
     assert_int_equal(kv_save_next(kv, SIZE_MAX), KV_SAVE_DONE);
@@ -206,5 +206,5 @@ int main(void)
         TEST(a_state_that_is_written_elsewhere_loses_the_key),
         TEST(a_state_without_accounts_is_sent_as_it_is),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -90,7 +90,7 @@ static void founders_stay_whatever_the_settings_list(void **state)
     list("Bcd");
     assert_false(member_index_choose(&sources, &seating));
     // Without the file, only the same number of nodes gives the right quorum.
-    sources.stored = (struct address_book){0};
+    sources.stored = (struct address_book){};
     list("bC");
     assert_false(member_index_choose(&sources, &seating));
     list("bCd");
@@ -108,7 +108,7 @@ static void a_member_has_the_seat_of_its_name(void **state)
     assert_seated("c-aB");
     assert_string_equal(seating.address_book.dialed[2], "tcp://edited:1");
     assert_string_equal(seating.address_book.dialed[0], "tcp://stored:1");
-    sources.stored = (struct address_book){0};
+    sources.stored = (struct address_book){};
     assert_seated("?-aB");
     list("Ab");
     assert_false(member_index_choose(&sources, &seating));
@@ -214,5 +214,5 @@ int main(void)
         cmocka_unit_test(an_interrupted_join_never_forms_a_cluster),
         cmocka_unit_test(a_listing_may_refuse_the_join),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -49,5 +49,5 @@ int main(void)
         cmocka_unit_test(survivors_are_compared_by_the_rule_of_the_manual),
         cmocka_unit_test(only_a_whole_name_is_given_up),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -113,5 +113,5 @@ int main(void)
         cmocka_unit_test(a_log_of_another_cluster_or_of_an_unknown_term_does_not_win),
         cmocka_unit_test(a_refuted_state_does_not_win_until_it_has_changed),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

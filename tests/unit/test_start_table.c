@@ -27,7 +27,7 @@ static bool is_note(enum start_action action)
 /* The input holds until the node does more than take notes. */
 static void decide(enum start_phase phase)
 {
-    start = (struct start){0};
+    start = (struct start){};
     memcpy(start.facts, is, sizeof is);
     for (waited_ms = 0;; waited_ms += STEP_MS) {
         plan = start_step(&start, phase, BEGIN_MS + waited_ms);
@@ -417,11 +417,11 @@ static bool check_remedies(void)
         assert_non_null(REMEDIES[reason].words);
         if (!is_explained[reason]) {
             is_explained[reason] = true;
-            assert_int_not_equal(start_explain(reason, &(struct start_word){0}, &text),
+            assert_int_not_equal(start_explain(reason, &(struct start_word){}, &text),
                                  ENGINE_EXIT_OK);
             assert_non_null(strstr(text.text, REMEDIES[reason].words));
             // Only settings of `consens server` lead to its flags.
-            assert_true(strstr(text.text, "--") == NULL || is[SET_URL] ||
+            assert_true(strstr(text.text, "--") == nullptr || is[SET_URL] ||
                         is[SET_REJOIN] || is[WAS_STAGED] || reason == WHY_FORCE_REMOVED);
         }
         follow(&REMEDIES[reason]);
@@ -441,7 +441,7 @@ static void each_refusal_names_a_remedy_that_ends_it(void **state)
              DISK_CONFIG, SELF_ALONE, URL_ASKED);
     }
     for (size_t reason = 0; reason < START_REASONS; reason++) {
-        assert_int_equal(is_explained[reason], REMEDIES[reason].words != NULL);
+        assert_int_equal(is_explained[reason], REMEDIES[reason].words != nullptr);
     }
 }
 
@@ -460,5 +460,5 @@ int main(void)
         cmocka_unit_test(a_node_says_that_it_waits),
         cmocka_unit_test(a_staged_backup_ends_with_its_order),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

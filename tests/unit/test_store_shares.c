@@ -102,7 +102,7 @@ static bool shows(uint32_t seat, const char *user, uint32_t operation, const cha
     const uint64_t ticket = secure_send(seat, secure_request(user, operation, ""));
     const struct nodes_answer *answer = nodes_await(secure.nodes, ticket, 1000);
     assert_int_equal(answer->reply.result.status, CS_OK);
-    return strstr((const char *)answer->value.data, text) != NULL;
+    return strstr((const char *)answer->value.data, text) != nullptr;
 }
 
 /* ---- the reserve ---- */
@@ -277,7 +277,7 @@ put_as_account(struct caller caller, const char *prefix, size_t bytes)
 
 static void accounts_share_the_store_like_tokens(void **)
 {
-    accounts_change(AUTH_USER_ADD, "other", NULL);
+    accounts_change(AUTH_USER_ADD, "other", nullptr);
     accounts_change(AUTH_USER_GRANT, "other", "pg");
     const struct caller filler = accounts_log_in("pg", "pg");
     const struct caller other = accounts_log_in("other", "other");
@@ -520,10 +520,10 @@ static void a_caller_without_a_credential_sees_no_names(void **)
     cut_the_history();
     assert_int_equal(fill("logs"), CS_MEMORY_FULL);
     secure_set_mode(SERVICE_MIXED, false);
-    assert_true(shows(secure.leader, NULL, OP_METRICS, "\nconsens_history_cut 1\n"));
-    assert_true(shows(secure.leader, NULL, OP_STATUS, "nearly full"));
-    assert_false(shows(secure.leader, NULL, OP_STATUS, "logs"));
-    assert_false(shows(secure.leader, NULL, OP_METRICS, "\"logs\""));
+    assert_true(shows(secure.leader, nullptr, OP_METRICS, "\nconsens_history_cut 1\n"));
+    assert_true(shows(secure.leader, nullptr, OP_STATUS, "nearly full"));
+    assert_false(shows(secure.leader, nullptr, OP_STATUS, "logs"));
+    assert_false(shows(secure.leader, nullptr, OP_METRICS, "\"logs\""));
 }
 
 int main(void)
@@ -556,5 +556,5 @@ int main(void)
         SECURE_TEST(a_full_history_names_its_heaviest_writer_but_is_no_warning),
         SECURE_TEST(a_caller_without_a_credential_sees_no_names),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -38,7 +38,7 @@ static void parts_are_taken_in_turn(void **state)
 {
     (void)state;
     struct cs_view rest = view_of_text("a,,b");
-    struct cs_view part = {0};
+    struct cs_view part = {};
     assert_true(text_take_part(&rest, ',', &part) && is(part, "a"));
     assert_true(text_take_part(&rest, ',', &part));
     assert_int_equal(part.bytes, 0);
@@ -99,7 +99,7 @@ static void decoding_counts_past_its_room_but_does_not_write(void **state)
 static void numbers_are_written(void **state)
 {
     (void)state;
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     text_append_u64(&out, 0);
     text_append(&out, " ");
     text_append_u64(&out, UINT64_MAX);
@@ -117,7 +117,7 @@ static void what_is_shown_is_short_and_printable(void **state)
     assert_string_equal(shown, "1234567890123456789012345678901234567890");
     text_show(view_of_text("12345678901234567890123456789012345678901"), shown);
     assert_string_equal(shown, "1234567890123456789012345678901234567890...");
-    text_show(view_of_text(NULL), shown);
+    text_show(view_of_text(nullptr), shown);
     assert_string_equal(shown, "");
 }
 
@@ -153,7 +153,7 @@ static void the_end_of_a_prefix_carries_over_its_highest_bytes(void **state)
 static void formatted_text_is_appended_whole_and_without_a_nul(void **state)
 {
     (void)state;
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     text_format(&out, "%s", "");
     text_format(&out, "n%d", 12);
     assert_true(is(view_of_buffer(&out), "n12"));
@@ -179,5 +179,5 @@ int main(void)
         cmocka_unit_test(only_a_whole_prefix_is_taken),
         cmocka_unit_test(graphic_text_has_no_space_control_or_excluded_byte),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

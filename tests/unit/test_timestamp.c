@@ -53,7 +53,7 @@ static void a_damaged_time_is_refused(void **state)
     for (size_t i = 0; i < sizeof BAD / sizeof *BAD; i++) {
         assert_int_equal(parse(BAD[i]), 0);
     }
-    assert_false(timestamp_parse(view_of("2026-01-05T13:00Z\0x", 19), &(uint64_t){0}));
+    assert_false(timestamp_parse(view_of("2026-01-05T13:00Z\0x", 19), &(uint64_t){}));
 }
 
 int main(void)
@@ -62,5 +62,5 @@ int main(void)
         cmocka_unit_test(the_forms_of_rfc_3339_are_read),
         cmocka_unit_test(a_damaged_time_is_refused),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

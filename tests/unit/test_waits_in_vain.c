@@ -102,7 +102,7 @@ static void a_refused_write_has_no_created_revision(void **state)
     request.command.once = view_of_text("K");
     assert_no_fence(send(request));
     assert_no_fence(send(request)); // a replay
-    request.command.once = view_of(NULL, 0);
+    request.command.once = view_of(nullptr, 0);
     request.command.op.ttl_ms = 0; // the plain form
     assert_no_fence(send(request));
 }
@@ -145,7 +145,7 @@ static void a_wait_outlasts_a_short_cut(void **state)
     nodes->filter = spares_follower;
     unlock();
     nodes_run(nodes, LONG_POLLS_NO_QUORUM_MS - 1000);
-    nodes->filter = NULL;
+    nodes->filter = nullptr;
     assert_int_equal(status_within(ticket, 3000), CS_CREATED);
 }
 
@@ -235,7 +235,7 @@ static void one_turn_judges_only_some_of_many_waiting_writes(void **state)
     static struct condition conditions[LIMIT_CASE_PARTS];
     const struct branch_size size = {LIMIT_CASE_PARTS, 0};
     const struct replica *replica = nodes->node[follower].replica;
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     for (size_t i = 0; i < LIMIT_CASE_PARTS;
          i++) { // all hold after unlock(), but the last
         conditions[i] = (struct condition){
@@ -260,7 +260,7 @@ static void one_turn_judges_only_some_of_many_waiting_writes(void **state)
     const struct long_polls *polls = &nodes->node[follower].service->polls;
     uint32_t turns = 0;
     while (turns <= WRITES &&
-           queues_find(&polls->queues, release.op.key, false) != NULL) {
+           queues_find(&polls->queues, release.op.key, false) != nullptr) {
         assert_int_equal(long_polls_next_ms(polls), nodes->now_ms);
         nodes_flush(nodes, follower);
         turns++;
@@ -283,5 +283,5 @@ int main(void)
         ON_NODES(a_fence_that_is_lost_meanwhile_is_told_at_the_next_change),
         ON_NODES(one_turn_judges_only_some_of_many_waiting_writes),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -66,7 +66,7 @@ static void members_that_cannot_be_are_refused(void **state)
     for (uint32_t replicas = 0; replicas <= 7; replicas += 7) { // 7: no voter is left
         uint8_t bytes[RECORD_STATE_BYTES_MAX];
         struct paxos_config config = fixture->twin->config;
-        struct paxos_watermark watermarks[PAXOS_MEMBERS_MAX] = {0};
+        struct paxos_watermark watermarks[PAXOS_MEMBERS_MAX] = {};
         config.replicas = replicas;
         record_pack_state(bytes, &config, watermarks);
         assert_int_equal(
@@ -171,7 +171,7 @@ static void the_members_file_is_the_old_one_or_the_new_one(void **state)
 {
     struct log_fixture *fixture = *state;
     uint8_t content[2 * FILES_ALIGN_BYTES + 1];
-    struct cs_buffer found = {0};
+    struct cs_buffer found = {};
     assert_false(members_file_read(&fixture->files, &found));
     uint8_t held = 0;
     memset(content, held, sizeof content);
@@ -206,5 +206,5 @@ int main(void)
         TEST(a_copy_is_adopted_as_the_member_of_its_name),
         TEST(the_members_file_is_the_old_one_or_the_new_one),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

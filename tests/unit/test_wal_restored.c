@@ -93,5 +93,5 @@ int main(void)
         cmocka_unit_test(a_directory_without_members_can_take_another_origin),
         cmocka_unit_test(a_member_is_bound_to_its_origin),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

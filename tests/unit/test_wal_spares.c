@@ -110,5 +110,5 @@ int main(void)
         TEST(removed_spares_give_their_space_back),
         TEST(a_snapshot_that_would_outgrow_the_volume_takes_no_spare),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

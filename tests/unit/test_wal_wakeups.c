@@ -28,17 +28,17 @@ static void *echo(void *context)
         mailbox_await(pair[0], &number);
         mailbox_send(pair[1], &number);
     }
-    return NULL;
+    return nullptr;
 }
 
 static void messages_wake_their_receiver_and_keep_their_order(void **state)
 {
     (void)state;
     struct mailbox *pair[] = {mailbox_open(sizeof(int)), mailbox_open(sizeof(int))};
-    struct poll_set set = {0};
+    struct poll_set set = {};
     (void)poll_set_add_signal(&set, mailbox_descriptor(pair[1]));
     pthread_t thread;
-    assert_int_equal(pthread_create(&thread, NULL, echo, pair), 0);
+    assert_int_equal(pthread_create(&thread, nullptr, echo, pair), 0);
     int received = 0;
     for (int sent = 1; sent <= ROUNDS * BURST; sent++) {
         mailbox_send(pair[0], &sent);
@@ -49,7 +49,7 @@ static void messages_wake_their_receiver_and_keep_their_order(void **state)
             }
         }
     }
-    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(pthread_join(thread, nullptr), 0);
     poll_set_close(&set);
     mailbox_close(&pair[0]);
     mailbox_close(&pair[1]);
@@ -60,7 +60,7 @@ static void an_early_signal_is_ready_once_and_again_when_asked_for(void **state)
     (void)state;
     int number = 0;
     struct mailbox *mailbox = mailbox_open(sizeof number);
-    struct poll_set set = {0};
+    struct poll_set set = {};
     mailbox_send(mailbox, &number);
     uint32_t member = poll_set_add_signal(&set, mailbox_descriptor(mailbox));
     assert_true(is_ready_within(&set, 0));
@@ -79,20 +79,20 @@ static void only_the_current_socket_of_a_member_wakes(void **state)
     void *ends[] = {zmq_socket(context, ZMQ_PAIR), zmq_socket(context, ZMQ_PAIR)};
     assert_int_equal(zmq_bind(ends[0], "inproc://wakeups"), 0);
     assert_int_equal(zmq_connect(ends[1], "inproc://wakeups"), 0);
-    struct poll_set set = {0};
+    struct poll_set set = {};
     struct polled_socket polled = {.handle = ends[0]};
     (void)poll_set_add_socket(&set, &polled);
     for (int i = 0; i < 3; i++) { // the same socket, the other one, and back
         void *current = ends[i % 2];
         void *other = ends[1 - i % 2];
         polled.handle = current;
-        assert_int_equal(zmq_recv(other, NULL, 0, ZMQ_DONTWAIT), -1);
+        assert_int_equal(zmq_recv(other, nullptr, 0, ZMQ_DONTWAIT), -1);
         assert_int_equal(zmq_send(current, "", 0, 0), 0);
         assert_false(is_ready_within(&set, 0));
         assert_int_equal(zmq_send(other, "", 0, 0), 0);
         assert_true(is_ready_within(&set, 0));
-        assert_int_equal(zmq_recv(current, NULL, 0, 0), 0);
-        assert_int_equal(zmq_recv(other, NULL, 0, 0), 0);
+        assert_int_equal(zmq_recv(current, nullptr, 0, 0), 0);
+        assert_int_equal(zmq_recv(other, nullptr, 0, 0), 0);
     }
     poll_set_close(&set);
     assert_int_equal(zmq_close(ends[0]), 0);
@@ -103,7 +103,7 @@ static void only_the_current_socket_of_a_member_wakes(void **state)
 static void a_member_that_cannot_be_polled_is_reported(void **state)
 {
     (void)state;
-    struct poll_set set = {0};
+    struct poll_set set = {};
     (void)poll_set_add_descriptor(&set, -1);
     assert_int_equal(set.error, EBADF);
     poll_set_close(&set);
@@ -136,5 +136,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_log_thread_does_not_sleep_on_a_long_queue,
                                         wal_rig_set_up, wal_rig_tear_down),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -204,5 +204,5 @@ int main(void)
         ON_NODES(the_heartbeat_of_a_scan_is_no_sync),
         ON_NODES(the_number_of_watches_with_heartbeats_is_limited),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

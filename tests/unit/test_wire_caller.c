@@ -14,7 +14,7 @@ static void a_caller_is_taken_whole_or_not_at_all(void **state)
     const struct caller sent = {.kind = CREDENTIAL_NAME,
                                 .credential = view_of_text("web"),
                                 .address = view_of_text("::1")};
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     caller_pack(&out, &sent);
     for (size_t bytes = 0; bytes < out.bytes; bytes++) {
         struct cs_view cut = view_of(out.data, bytes);
@@ -37,8 +37,8 @@ static void a_caller_is_taken_whole_or_not_at_all(void **state)
 static void an_empty_caller_takes_no_bytes(void **state)
 {
     (void)state;
-    struct cs_buffer out = {0};
-    caller_pack(&out, &(struct caller){0});
+    struct cs_buffer out = {};
+    caller_pack(&out, &(struct caller){});
     assert_int_equal(out.bytes, 0);
 }
 
@@ -46,7 +46,7 @@ static void a_long_name_stays_longer_than_any_users(void **state)
 {
     (void)state;
     static const char name[256 + 3] = "web";
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     caller_pack(&out, &(struct caller){.kind = CREDENTIAL_NAME,
                                        .credential = view_of(name, sizeof name)});
     struct cs_view message = view_of_buffer(&out);
@@ -57,7 +57,7 @@ static void a_long_name_stays_longer_than_any_users(void **state)
 static void an_undo_step_travels_without_a_credential(void **state)
 {
     (void)state;
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     caller_pack(&out, &(struct caller){.undo_step = UNDO_NOW, .undo_id = UINT64_MAX - 1});
     struct cs_view cut = view_of(out.data, out.bytes - 1);
     assert_int_equal(caller_take(&cut).undo_step, UNDO_NONE);
@@ -81,7 +81,7 @@ static void each_optional_field_travels_alone_and_whole(void **state)
         {.is_sequel = true},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        struct cs_buffer out = {0};
+        struct cs_buffer out = {};
         caller_pack(&out, &rows[i]);
         for (size_t bytes = 0; bytes < out.bytes; bytes++) {
             struct cs_view cut = view_of(out.data, bytes);
@@ -109,5 +109,5 @@ int main(void)
         cmocka_unit_test(a_long_name_stays_longer_than_any_users),
         cmocka_unit_test(each_optional_field_travels_alone_and_whole),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

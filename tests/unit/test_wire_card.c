@@ -25,7 +25,7 @@ static void book_comes_back_unless_it_is_damaged(void **state)
                                          .boot = 1ULL << 40,
                                          .has_joined = true};
     memset(book.dialed[3], 'x', MEMBER_ADDRESS_BYTES - 1);
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     address_book_pack(&bytes, &book);
     size_t packed_bytes = bytes.bytes;
     memset(buffer_extend(&bytes, 3), 0, 3);
@@ -61,7 +61,7 @@ static void text_that_could_break_a_log_line_or_json_never_passes(void **state)
     enum { NAME_AT = 3 }; // after the heads of the array and of the bin
     static const uint8_t BAD[] = {'\0', '\n', ' ', '"', '\\', 0x7f, 0xc3};
     struct member_info card;
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     member_info_pack(&bytes, &(struct member_info){.name = "n1", .http = "http://a b"});
     assert_true(takes(&bytes, &card));
     assert_string_equal(card.name, "n1");
@@ -88,5 +88,5 @@ int main(void)
         cmocka_unit_test(text_that_could_break_a_log_line_or_json_never_passes),
         cmocka_unit_test(digest_of_a_name_never_changes),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

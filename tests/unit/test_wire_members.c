@@ -19,7 +19,7 @@ static struct member_entry started_entry(void)
 
 static bool is_unpacked(struct member_entry entry)
 {
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     struct member_entry taken;
     member_entry_pack(&bytes, &entry);
     bool is_valid = member_entry_unpack(view_of_buffer(&bytes), &taken);
@@ -115,7 +115,7 @@ static void only_the_addresses_of_a_member_list_are_edited(void **state)
         view_of_text("{\"members\":[{\"name\":\"x\",\"url\":\"x\",\"client\":\"y\"},"
                      "{\"url\":null,\"client\":\"\",\"client_secure\":\"x\","
                      "\"id\":7}],\"url\":\"x\"}");
-    struct cs_buffer out = {0};
+    struct cs_buffer out = {};
     assert_false(member_list_edit(list, replace, "z", &out));
     assert_false(member_list_edit(view_of_text("{\"members\":"), replace, "x", &out));
     assert_int_equal(out.bytes, 0);
@@ -137,5 +137,5 @@ int main(void)
         cmocka_unit_test(urls_overlap_by_host_and_port),
         cmocka_unit_test(only_the_addresses_of_a_member_list_are_edited),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

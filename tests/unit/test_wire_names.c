@@ -13,11 +13,11 @@ static struct brake_order order;
 static bool read_order(const char *caller, int rate)
 {
     char json[2 * TOP_JSON_BYTES_MAX];
-    struct error error = {0};
+    struct error error = {};
     (void)snprintf(json, sizeof json, "{\"caller\":\"%s\",\"seconds\":9,\"rate\":%d}",
                    caller, rate);
     bool is_valid = brake_order_read(view_of_text(json), &order, &error);
-    assert_true(is_valid || strstr(error.text, "USER@ADDRESS") != NULL);
+    assert_true(is_valid || strstr(error.text, "USER@ADDRESS") != nullptr);
     return is_valid;
 }
 
@@ -82,5 +82,5 @@ int main(void)
         cmocka_unit_test(a_brake_has_limits),
         cmocka_unit_test(a_password_needs_a_name_that_can_be_unpacked),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -32,14 +32,14 @@ static void check_text(struct cs_buffer *text, const char *expected)
     buffer_append(text, "", 1);
     assert_string_equal((const char *)text->data, expected);
     buffer_fini(text);
-    *text = (struct cs_buffer){0};
+    *text = (struct cs_buffer){};
 }
 
 static void check_details(const struct key_result *result, const char *expected)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     struct json json = json_over(&text);
-    json_open_object(&json, NULL);
+    json_open_object(&json, nullptr);
     response_json_put_details(&json, result);
     json_close_object(&json);
     check_text(&text, expected);
@@ -48,9 +48,9 @@ static void check_details(const struct key_result *result, const char *expected)
 static void a_result_shows_only_the_details_that_it_has(void **state)
 {
     (void)state;
-    struct cs_buffer items = {0};
+    struct cs_buffer items = {};
     pack_item(&items);
-    check_details(&(struct key_result){0}, "{}");
+    check_details(&(struct key_result){}, "{}");
     check_details(
         &(struct key_result){.ttl_ms = 9, .ttl_left_ms = 4, .owner = view_of_text("o")},
         "{\"ttl_ms\":9,\"ttl_left_ms\":4,\"owner\":\"o\"}");
@@ -66,8 +66,8 @@ static void a_result_shows_only_the_details_that_it_has(void **state)
 static void each_item_is_a_line_unless_they_were_dropped(void **state)
 {
     (void)state;
-    struct cs_buffer items = {0};
-    struct cs_buffer text = {0};
+    struct cs_buffer items = {};
+    struct cs_buffer text = {};
     pack_item(&items);
     pack_item(&items);
     response_json_put_lines(
@@ -83,8 +83,8 @@ static void each_item_is_a_line_unless_they_were_dropped(void **state)
 static void a_change_shows_the_previous_item(void **state)
 {
     (void)state;
-    struct cs_buffer previous = {0};
-    struct cs_buffer text = {0};
+    struct cs_buffer previous = {};
+    struct cs_buffer text = {};
     pack_item(&previous);
     const struct response_item change = {.key = view_of_text("a"),
                                          .reason = REASON_EXPIRED,
@@ -99,7 +99,7 @@ static void a_change_shows_the_previous_item(void **state)
 static void an_export_repeats_a_signed_lease_as_a_string(void **state)
 {
     (void)state;
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     struct response_item item = make_item();
     response_json_put_exported(&text, &item);
     check_text(&text, ITEM_JSON);
@@ -117,5 +117,5 @@ int main(void)
         cmocka_unit_test(a_change_shows_the_previous_item),
         cmocka_unit_test(an_export_repeats_a_signed_lease_as_a_string),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -24,7 +24,7 @@ static bool shows(void (*put)(struct json *, const struct undo_change *),
     struct json json = json_open_line(&line);
     put(&json, &change);
     buffer_append(&line, "", 1);
-    const bool is_shown = strstr((const char *)line.data, part) != NULL;
+    const bool is_shown = strstr((const char *)line.data, part) != nullptr;
     buffer_fini(&line);
     return is_shown;
 }
@@ -92,5 +92,5 @@ int main(void)
         cmocka_unit_test(a_temporary_key_shows_its_ttl_and_its_owner),
         cmocka_unit_test(a_page_that_is_cut_or_too_long_is_refused),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

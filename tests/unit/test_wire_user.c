@@ -23,14 +23,14 @@ static struct error error;
 
 static void assert_has(const char *text, const char *part)
 {
-    if (strstr(text, part) == NULL) {
+    if (strstr(text, part) == nullptr) {
         fail_msg("\"%s\" lacks \"%s\"", text, part);
     }
 }
 
 static void assert_json(const char *expected)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     struct json json = json_over(&text);
     user_put_json(&json, &user);
     buffer_append(&text, "", 1);
@@ -47,7 +47,7 @@ static bool read_json(const char *text)
 static void json_becomes_a_value_and_json_again_without_digests(void **state)
 {
     (void)state;
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     assert_true(read_json("{\"write\":[\"w/\",{\"base64\":\"/wA=\"}],\"read\":[\"\"],"
                           "\"monitor\":true,\"admin\":false}"));
     memset(&user.digests, 'x', sizeof user.digests);
@@ -65,7 +65,7 @@ static void json_becomes_a_value_and_json_again_without_digests(void **state)
 static void an_https_only_user_is_packed_without_its_key(void **state)
 {
     (void)state;
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     assert_true(read_json("{\"https_only\":true,\"admin\":true}"));
     memset(&user.digests, 'x', sizeof user.digests);
     user_pack(&value, &user);
@@ -124,7 +124,7 @@ static void a_bad_value_is_refused_with_the_reason(void **state)
 /* One prefix of this length to read, and `count` empty ones to write. */
 static bool read_grants(int bytes, int count)
 {
-    struct error text = {0};
+    struct error text = {};
     error_add(&text, "{\"read\":[\"%0*d\"],\"write\":[\"\"", bytes, 0);
     for (int i = 1; i < count; i++) {
         error_add(&text, ",\"\"");
@@ -167,13 +167,13 @@ static void the_client_protocol_explains_a_bad_token_request(void **state)
 {
     (void)state;
     struct client_message message;
-    const char *reason = NULL;
+    const char *reason = nullptr;
     assert_true(client_message_open(BYTES("\x94\x01\xa9token_add\xa1w\xc4\x28\x81" HASH),
-                                    NULL, &message, &reason));
+                                    nullptr, &message, &reason));
     assert_false(client_message_open(BYTES("\x94\x01\xa9token_add\xa1w\xc4\x01\x80"),
-                                     NULL, &message, &reason));
+                                     nullptr, &message, &reason));
     assert_has(reason, "\"hash\" is missing");
-    assert_false(client_message_open(BYTES("\x93\x01\xa8token_rm\xa4root"), NULL,
+    assert_false(client_message_open(BYTES("\x93\x01\xa8token_rm\xa4root"), nullptr,
                                      &message, &reason));
     assert_has(reason, "is reserved");
 }
@@ -198,8 +198,8 @@ static void every_form_of_a_command_is_wrapped_with_its_user(void **state)
         {.op = {.number = OP_TOKEN_RM, .key = BYTES("w")}, .session = 1, .sequence = 1},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        struct cs_buffer bare = {0};
-        struct cs_buffer wrapped = {0};
+        struct cs_buffer bare = {};
+        struct cs_buffer wrapped = {};
         struct command again;
         command_pack(&bare, &rows[i]);
         rows[i].user = UINT64_MAX;
@@ -253,5 +253,5 @@ int main(void)
         cmocka_unit_test(a_command_has_one_user_and_zero_is_root),
         cmocka_unit_test(json_may_bring_the_text_of_its_token),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -15,7 +15,7 @@ static void messages_keep_their_bytes_until_each_is_closed(void **state)
     (void)state;
     zmq_msg_t messages[COUNT];
     uint8_t bytes[CHUNK_BYTES];
-    struct chunk *chunk = NULL;
+    struct chunk *chunk = nullptr;
     for (size_t i = 0; i < COUNT; i++) {
         memset(bytes, (int)i, sizeof bytes);
         chunk_make_message(&chunk, view_of(bytes, 1 + i * i % CHUNK_BYTES), &messages[i]);
@@ -38,5 +38,5 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(messages_keep_their_bytes_until_each_is_closed),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -19,7 +19,7 @@ static void
 send_from(struct port_rig *rig, void *client, struct cs_view behind_id, uint8_t fields)
 {
     const uint8_t head[] = {0xdc, REQUESTS >> 8, REQUESTS & 0xff};
-    struct cs_buffer batch = {0};
+    struct cs_buffer batch = {};
     buffer_append(&batch, head, sizeof head);
     for (uint32_t i = 0; i < REQUESTS; i++) {
         const uint8_t id[] = {0x90 | fields, 0xcd, (uint8_t)(i >> 8), (uint8_t)i};
@@ -108,7 +108,7 @@ static void a_batch_is_sent_in_order_and_counted_by_operation(void **state)
         port_rig_assert_answer(&answers->via.array.ptr[i], i, i < 2 ? "ok" : "created");
     }
     assert_int_equal(rig->port->clients.load.response_bytes, 0);
-    uint64_t counts[2] = {0};
+    uint64_t counts[2] = {};
     for (uint32_t i = 0; i <= TIMINGS_BOUNDS; i++) {
         counts[0] += traffic.timings[OP_GET].counts[i];
         counts[1] += traffic.timings[OP_PUT].counts[i];
@@ -122,7 +122,7 @@ static void a_batch_is_sent_in_order_and_counted_by_operation(void **state)
 static void the_parts_of_transactions_count(void **state)
 {
     struct port_rig *rig = *state;
-    struct cs_buffer txn = {0};
+    struct cs_buffer txn = {};
     static const char head[] = "\xa3txn\x81\xa4then\xdc\x00\x64";
     buffer_append(&txn, head, sizeof head - 1);
     for (uint8_t i = 0; i < 100; i++) {
@@ -144,5 +144,5 @@ int main(void)
         PORT_RIG_TEST(a_batch_is_sent_in_order_and_counted_by_operation),
         PORT_RIG_TEST(the_parts_of_transactions_count),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -84,7 +84,7 @@ static void assert_results_shrink(struct port_rig *rig, enum cs_status status)
 {
     static uint8_t value[OVERSIZE_BYTES];
     void *client = port_rig_connect(rig, ZMQ_DEALER);
-    struct cs_buffer results = {0};
+    struct cs_buffer results = {};
     const struct {
         size_t bytes;
         enum cs_status status;
@@ -138,5 +138,5 @@ int main(void)
         PORT_RIG_TEST(a_transaction_drops_previous_values_but_not_added_keys),
         PORT_RIG_TEST(a_failed_transaction_drops_values_too),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -101,8 +101,8 @@ static void
 a_late_message_does_not_claim_the_next_connection_of_its_descriptor(void **state)
 {
     (void)state;
-    struct connections connections = {0};
-    struct client *gone = NULL;
+    struct connections connections = {};
+    struct client *gone = nullptr;
     connections_begin(&connections, 7);
     struct client late = {.has_key = true, .serial = connections.serial};
     assert_null(connections_end(&connections, 7));
@@ -160,7 +160,7 @@ static void name_another_caller(struct curve_rig *rig, int user)
     const struct caller other = {.kind = CREDENTIAL_KEY,
                                  .credential =
                                      view_of(rig->users[1].public_key, CURVE_KEY_BYTES)};
-    struct cs_buffer message = {0};
+    struct cs_buffer message = {};
     void *socket = curve_rig_connect(rig, user);
     caller_pack(&message, &other);
     buffer_append(&message, "\x93\x01\xa3get\xa1k", 8);
@@ -221,7 +221,7 @@ static int failing_binds;
 // NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int zmq_bind(void *socket, const char *endpoint)
 {
-    int (*next)(void *, const char *) = NULL;
+    int (*next)(void *, const char *) = nullptr;
     void *found = dlsym(RTLD_NEXT, "zmq_bind");
     memcpy(&next, &found, sizeof next);
     if (failing_binds == 0) {
@@ -275,5 +275,5 @@ int main(void)
         CURVE_RIG_TEST(a_revoked_key_gets_its_last_response_and_loses_its_connections),
         CURVE_RIG_TEST(a_new_key_ends_watches_and_opens_the_port_again),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

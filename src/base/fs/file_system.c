@@ -59,7 +59,7 @@ static const struct type *find_type(uint32_t number)
             return &TYPES[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 bool file_system_is_no_copy(int handle)
@@ -146,12 +146,12 @@ static void examine_type(const struct type *type, int directory, struct file_sys
 int file_system_examine(int directory, struct file_system *out)
 {
     struct statfs status;
-    *out = (struct file_system){0};
+    *out = (struct file_system){};
     if (fstatfs(directory, &status) != 0) {
         return errno;
     }
     const struct type *type = find_type((uint32_t)status.f_type);
-    if (type != NULL) {
+    if (type != nullptr) {
         examine_type(type, directory, out);
     }
     return 0;
@@ -161,8 +161,8 @@ bool file_system_keeps_space(int handle)
 {
     struct statfs status;
     const struct type *type =
-        fstatfs(handle, &status) == 0 ? find_type((uint32_t)status.f_type) : NULL;
-    return type != NULL &&
+        fstatfs(handle, &status) == 0 ? find_type((uint32_t)status.f_type) : nullptr;
+    return type != nullptr &&
            (type->kind == IN_PLACE || type->kind == BTRFS || type->kind == MEMORY);
 }
 
@@ -171,6 +171,6 @@ bool file_system_is_memory(const char *path)
 {
     struct statfs status;
     const struct type *type =
-        statfs(path, &status) == 0 ? find_type((uint32_t)status.f_type) : NULL;
-    return type != NULL && type->kind == MEMORY;
+        statfs(path, &status) == 0 ? find_type((uint32_t)status.f_type) : nullptr;
+    return type != nullptr && type->kind == MEMORY;
 }

@@ -45,7 +45,7 @@ static struct real_disk *disk_of(void *context)
 static void delay_sync(const struct real_disk *disk)
 {
     uint32_t delay_ms =
-        disk->faults == NULL ? 0 : atomic_load(&disk->faults->sync_delay_ms);
+        disk->faults == nullptr ? 0 : atomic_load(&disk->faults->sync_delay_ms);
     struct timespec rest = {.tv_sec = delay_ms / 1000,
                             .tv_nsec = (long)(delay_ms % 1000) * 1000000};
     while (delay_ms > 0 && nanosleep(&rest, &rest) != 0 && errno == EINTR) {
@@ -260,7 +260,7 @@ static int list_names(DIR *stream, const struct files_listing *listing)
         // No other thread uses this stream, so readdir() is safe.
         // cppcheck-suppress readdirCalled
         const struct dirent *item = readdir(stream); // NOLINT(concurrency-mt-unsafe)
-        if (item == NULL) {
+        if (item == nullptr) {
             return -errno;
         }
         if (strlen(item->d_name) < FILES_NAME_BYTES) {
@@ -278,7 +278,7 @@ static int list(void *context, const struct files_listing *listing)
     }
     TSAN_TAKE_OVER(TSAN_DESCRIPTORS);
     DIR *stream = fdopendir(handle);
-    if (stream == NULL) {
+    if (stream == nullptr) {
         int error = errno;
         (void)close(handle);
         return -error;

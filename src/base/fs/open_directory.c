@@ -80,7 +80,7 @@ int files_sync_parent(const char *path)
     }
     char *slash = strrchr(copy, '/');
     const char *parent = ".";
-    if (slash != NULL) {
+    if (slash != nullptr) {
         slash[slash == copy ? 1 : 0] = '\0';
         parent = copy;
     }
@@ -119,7 +119,7 @@ static int lock_directory(int directory, const struct report *report)
     for (int ms = 0;
          (error == EWOULDBLOCK || error == EINTR) && ms < find_wait_ms(directory);
          ms += PAUSE_MS) {
-        (void)poll(NULL, 0, PAUSE_MS);
+        (void)poll(nullptr, 0, PAUSE_MS);
         error = try_lock(directory, LOCK_EX);
     }
     if (error == 0) {
@@ -140,7 +140,7 @@ static int check_file_system(struct real_disk *disk, const struct report *report
     if (error != 0) {
         return fail_errno(report, error, "examined");
     }
-    if (disk->file_system.network != NULL) {
+    if (disk->file_system.network != nullptr) {
         return fail(
             report, EOPNOTSUPP,
             "is on a network file system (%s), where locks and syncs are unreliable. "
@@ -235,7 +235,7 @@ static int open_by(int (*steps)(struct real_disk *, const struct report *),
                    char *out_error,
                    size_t error_bytes)
 {
-    *out_files = (struct files){0};
+    *out_files = (struct files){};
     out_error[0] = '\0';
     struct real_disk *disk = alloc_zeroed(1, sizeof *disk);
     disk->directory = -1;
@@ -287,9 +287,9 @@ void files_inject_faults(struct files *files, const struct fault_switch *faults)
 void files_close_directory(struct files *files)
 {
     struct real_disk *disk = files->context;
-    if (disk == NULL) {
+    if (disk == nullptr) {
         return;
     }
     files->close_inside(disk); // also releases the lock
-    *files = (struct files){0};
+    *files = (struct files){};
 }

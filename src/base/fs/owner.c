@@ -44,8 +44,8 @@ static void name_user(uid_t user, char out_name[USER_BYTES])
 {
     char texts[ENTRY_BYTES];
     struct passwd entry;
-    struct passwd *found = NULL;
-    if (getpwuid_r(user, &entry, texts, sizeof texts, &found) == 0 && found != NULL) {
+    struct passwd *found = nullptr;
+    if (getpwuid_r(user, &entry, texts, sizeof texts, &found) == 0 && found != nullptr) {
         (void)snprintf(out_name, USER_BYTES, "%s", found->pw_name);
     } else {
         (void)snprintf(out_name, USER_BYTES, "%lu", (unsigned long)user);
@@ -79,14 +79,14 @@ static bool is_of_node(const char *name)
 static bool has_foreign_file(const char *path, uid_t *out_owner)
 {
     DIR *names = opendir(path);
-    if (names == NULL) {
+    if (names == nullptr) {
         return false;
     }
     bool is_found = false;
-    const struct dirent *entry = NULL;
+    const struct dirent *entry = nullptr;
     // cppcheck-suppress readdirCalled
     // No other thread reads this stream. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    while (!is_found && (entry = readdir(names)) != NULL) {
+    while (!is_found && (entry = readdir(names)) != nullptr) {
         is_found = is_of_node(entry->d_name) &&
                    is_foreign(dirfd(names), entry->d_name, S_IFREG, out_owner);
     }

@@ -51,7 +51,7 @@ int64_t pages_read(const struct files *files,
     if (got < 0 && is_bad_sector((int)-got)) {
         got = read_each_page(files, handle, data, bytes, offset, &error);
     }
-    if (out_error != NULL) {
+    if (out_error != nullptr) {
         *out_error = error;
     }
     return got;

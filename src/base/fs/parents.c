@@ -13,7 +13,7 @@ int parents_make(const char *path)
 {
     char parent[PATH_MAX];
     int error = 0;
-    for (const char *at = strchr(path, '/'); at != NULL && error == 0;
+    for (const char *at = strchr(path, '/'); at != nullptr && error == 0;
          at = strchr(at + 1, '/')) {
         (void)snprintf(parent, sizeof parent, "%.*s", (int)(at - path), path);
         if (at > path && access(parent, F_OK) != 0) {

@@ -13,7 +13,7 @@ void syncs_observe(void (*begins)(void *context), void *context)
 
 void syncs_announce(void)
 {
-    if (observer != NULL) {
+    if (observer != nullptr) {
         observer(observer_context);
     }
 }

@@ -11,21 +11,22 @@ static size_t slot_of(const struct memo_key *key)
 
 struct cs_view memo_find(const struct memo *memo, const struct memo_key *key)
 {
-    if (memo == NULL || memo->entries.bytes == 0) {
-        return view_of(NULL, 0);
+    if (memo == nullptr || memo->entries.bytes == 0) {
+        return view_of(nullptr, 0);
     }
     const struct memo_slot at = memo->slots[slot_of(key)];
     const uint8_t *data = memo->entries.data;
     const bool is_equal =
         view_compare(view_of(data + at.head, at.body - at.head), key->head) == 0 &&
         view_compare(view_of(data + at.body, at.value - at.body), key->body) == 0;
-    return is_equal ? view_of(data + at.value, at.end - at.value) : view_of(NULL, 0);
+    return is_equal ? view_of(data + at.value, at.end - at.value) : view_of(nullptr, 0);
 }
 
 void memo_add(struct memo *memo, const struct memo_key *key, struct cs_view value)
 {
     const size_t bytes = key->head.bytes + key->body.bytes + value.bytes;
-    if (memo == NULL || memo->entries.bytes + bytes > MEMO_BYTES || !memory_is_ample()) {
+    if (memo == nullptr || memo->entries.bytes + bytes > MEMO_BYTES ||
+        !memory_is_ample()) {
         return;
     }
     struct memo_slot *at = &memo->slots[slot_of(key)];
@@ -43,6 +44,6 @@ void memo_clear(struct memo *memo)
     if (memo->entries.bytes > 0) {
         memory_count(MEMORY_TRANSFERS, &memo->counted_bytes, 0);
         buffer_fini(&memo->entries);
-        *memo = (struct memo){0};
+        *memo = (struct memo){};
     }
 }

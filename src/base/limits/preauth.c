@@ -22,7 +22,7 @@ struct origin {
 
 static struct in6_addr network_of(const struct sockaddr_storage *address)
 {
-    struct in6_addr network = {0};
+    struct in6_addr network = {};
     if (address->ss_family == AF_INET) {
         struct sockaddr_in ipv4;
         memcpy(&ipv4, address, sizeof ipv4);
@@ -48,13 +48,13 @@ static struct origin *find_origin(struct preauth *all, struct in6_addr network)
 {
     const struct origin wanted = {.network = network};
     struct origin **found = tfind(&wanted, &all->origins, compare);
-    if (found != NULL) {
+    if (found != nullptr) {
         return *found;
     }
     struct origin *origin = alloc_bytes(sizeof *origin);
     *origin = wanted;
     TAILQ_INIT(&origin->strangers);
-    CHECK(tsearch(origin, &all->origins, compare) != NULL);
+    CHECK(tsearch(origin, &all->origins, compare) != nullptr);
     return origin;
 }
 
@@ -74,10 +74,10 @@ void preauth_add(struct preauth *all,
 void preauth_remove(struct preauth *all, struct preauth_entry *stranger)
 {
     struct origin *origin = stranger->origin;
-    if (origin == NULL) {
+    if (origin == nullptr) {
         return;
     }
-    stranger->origin = NULL;
+    stranger->origin = nullptr;
     all->count--;
     TAILQ_REMOVE(&origin->strangers, stranger, links);
     if (--origin->count == all->share) {
@@ -92,7 +92,7 @@ void preauth_remove(struct preauth *all, struct preauth_entry *stranger)
 /* The strangers from this one's address. With many, its TLS handshake waits behind the others. */
 uint32_t preauth_count_alike(const struct preauth_entry *stranger)
 {
-    return stranger->origin != NULL ? stranger->origin->count : 0;
+    return stranger->origin != nullptr ? stranger->origin->count : 0;
 }
 
 struct preauth_entry *preauth_oldest_alike(const struct preauth_entry *stranger)
@@ -103,5 +103,5 @@ struct preauth_entry *preauth_oldest_alike(const struct preauth_entry *stranger)
 struct preauth_entry *preauth_find_excess(const struct preauth *all)
 {
     const struct origin *origin = LIST_FIRST(&all->crowded);
-    return origin == NULL ? NULL : TAILQ_FIRST(&origin->strangers);
+    return origin == nullptr ? nullptr : TAILQ_FIRST(&origin->strangers);
 }

@@ -111,8 +111,9 @@ static enum resource kind_of(enum resource resource)
 /* A claim is either about an existing share, or about a caller who wants a new one. */
 static struct holdings holdings_of(const struct limit_claim *claim)
 {
-    return claim->held != NULL ? share_holdings(claim->held)
-                               : share_held_by(kind_of(claim->resource), &claim->caller);
+    return claim->held != nullptr
+               ? share_holdings(claim->held)
+               : share_held_by(kind_of(claim->resource), &claim->caller);
 }
 
 /* The memory for watches and connections, used or not. */
@@ -150,7 +151,7 @@ static uint64_t capacity_of(const struct limit_claim *claim)
 static uint64_t count_free_files(const struct limit_claim *claim)
 {
     return minus(descriptors_max(claim->use),
-                 claim->held != NULL ? claim->used : descriptors_used(claim->use));
+                 claim->held != nullptr ? claim->used : descriptors_used(claim->use));
 }
 
 /* Only judges the claim, so it also suits a connection that exists before it is admitted. */
@@ -201,7 +202,7 @@ bool limit_take(const struct limit_claim *claim, struct share *out_share)
     // Only one thread may get the last place.
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     CHECK(pthread_mutex_lock(&lock) == 0);
-    *out_share = limit_allows(claim) ? limit_hold(claim) : (struct share){0};
+    *out_share = limit_allows(claim) ? limit_hold(claim) : (struct share){};
     CHECK(pthread_mutex_unlock(&lock) == 0);
     return out_share->amount != 0;
 }
@@ -232,7 +233,7 @@ static void add_field(const struct limit_claim *claim, char field, struct error 
                   (unsigned)(100 * held.address / larger(held.total, 1)),
                   (unsigned)(100 * held.user / larger(held.total, 1)));
     } else if (field == 'n') {
-        error_add(out, "%s", claim->node != NULL ? claim->node : "this node");
+        error_add(out, "%s", claim->node != nullptr ? claim->node : "this node");
     } else if (field == 's') {
         error_add(out, "%s", capacity_of(claim) == 1 ? "" : "s");
     } else {
@@ -243,10 +244,10 @@ static void add_field(const struct limit_claim *claim, char field, struct error 
 /* Counts a refusal for the metrics, and builds the message that the client gets. */
 struct error limit_refuse(const struct limit_claim *claim)
 {
-    struct error message = {0};
-    CHECK(claim->held == NULL || TABLE[claim->resource].victim == LARGEST);
+    struct error message = {};
+    CHECK(claim->held == nullptr || TABLE[claim->resource].victim == LARGEST);
     const char *rest = limit_count_refusal(claim->resource);
-    for (const char *at = NULL; (at = strchr(rest, '$')) != NULL; rest = at + 2) {
+    for (const char *at = nullptr; (at = strchr(rest, '$')) != nullptr; rest = at + 2) {
         error_add(&message, "%.*s", (int)(at - rest), rest);
         add_field(claim, at[1], &message);
     }

@@ -43,8 +43,8 @@ uint64_t caller_user_of(struct cs_view name)
         return 0;
     }
     const uint8_t *slash = memchr(name.data + 1, '/', name.bytes - 1);
-    return digest_64(name.data, slash != NULL ? (size_t)(slash - name.data) : name.bytes,
-                     0);
+    return digest_64(name.data,
+                     slash != nullptr ? (size_t)(slash - name.data) : name.bytes, 0);
 }
 
 /* The counter of a connection must be found again under another user, so its id omits that. */
@@ -64,7 +64,7 @@ static void find_ids(uint32_t kind, const struct caller_key *caller, uint64_t id
 static struct share_counter **find_link(uint64_t id)
 {
     struct share_counter **link = &chains[id % CHAINS];
-    while (*link != NULL && (*link)->id != id) {
+    while (*link != nullptr && (*link)->id != id) {
         link = &(*link)->next;
     }
     return link;
@@ -73,7 +73,7 @@ static struct share_counter **find_link(uint64_t id)
 static uint64_t find_held(uint64_t id)
 {
     const struct share_counter *counter = *find_link(id);
-    return counter != NULL ? counter->held : 0;
+    return counter != nullptr ? counter->held : 0;
 }
 
 /* Frees a counter that reaches 0. A negated amount subtracts. */
@@ -89,9 +89,9 @@ static void add_to_one(struct share_counter *counter, uint64_t change)
 /* The same for a counter and all that include it. */
 static void add(struct share_counter *counter, uint64_t change)
 {
-    while (counter != NULL && change != 0) {
+    while (counter != nullptr && change != 0) {
         struct share_counter *parent = counter->parent;
-        if (counter->everywhere != NULL) {
+        if (counter->everywhere != nullptr) {
             add_to_one(counter->everywhere, change);
         }
         add_to_one(counter, change);
@@ -102,7 +102,7 @@ static void add(struct share_counter *counter, uint64_t change)
 static struct share_counter *open_counter(uint64_t id)
 {
     struct share_counter **link = find_link(id);
-    if (*link == NULL) {
+    if (*link == nullptr) {
         *link = alloc_zeroed(1, sizeof **link);
         (*link)->id = id;
     }
@@ -112,7 +112,7 @@ static struct share_counter *open_counter(uint64_t id)
 /* Creates the missing counters, and returns the last. One with another parent moves here. */
 static struct share_counter *open_path(const uint64_t ids[IDS])
 {
-    struct share_counter *parent = NULL;
+    struct share_counter *parent = nullptr;
     for (int i = 0; i < DEPTH; i++) {
         struct share_counter *counter = open_counter(ids[i]);
         if (i == USER_LEVEL && ids[EVERYWHERE] != 0) {
@@ -155,7 +155,7 @@ void share_close(struct share *share)
     CHECK(pthread_mutex_lock(&lock) == 0);
     add(share->counter, -(uint64_t)share->amount);
     CHECK(pthread_mutex_unlock(&lock) == 0);
-    *share = (struct share){0};
+    *share = (struct share){};
 }
 
 /*
@@ -169,7 +169,8 @@ void share_assign_connection(const struct caller_key *caller)
         uint64_t ids[IDS];
         find_ids(SHARE_CONNECTIONS, caller, ids);
         CHECK(pthread_mutex_lock(&lock) == 0);
-        if (*find_link(ids[DEPTH - 1]) != NULL) { // it may have closed since its request
+        if (*find_link(ids[DEPTH - 1]) !=
+            nullptr) { // it may have closed since its request
             (void)open_path(ids);
             *assigned = caller->user;
         }
@@ -200,12 +201,13 @@ struct holdings share_held_by(uint32_t kind, const struct caller_key *caller)
 /* The same counts for the holder of an existing share, to decide whether it must give that up. */
 struct holdings share_holdings(const struct share *share)
 {
-    uint64_t held[IDS] = {0};
+    uint64_t held[IDS] = {};
     int level = DEPTH;
     CHECK(pthread_mutex_lock(&lock) == 0);
-    for (const struct share_counter *at = share->counter; at != NULL; at = at->parent) {
+    for (const struct share_counter *at = share->counter; at != nullptr;
+         at = at->parent) {
         held[--level] = at->held;
-        held[EVERYWHERE] += at->everywhere != NULL ? at->everywhere->held : 0;
+        held[EVERYWHERE] += at->everywhere != nullptr ? at->everywhere->held : 0;
     }
     CHECK(pthread_mutex_unlock(&lock) == 0);
     return holdings_from(held);

@@ -225,7 +225,7 @@ static void reset(int descriptor)
 
 struct tcp_info socket_memory_tcp_info(int descriptor)
 {
-    struct tcp_info info = {0};
+    struct tcp_info info = {};
     socklen_t bytes = sizeof info;
     (void)getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &bytes);
     return info;
@@ -244,7 +244,7 @@ static struct holder measure(struct entry *entry, int descriptor, bool is_tight)
                     entry->received_bytes;
         entry->received_bytes += new_bytes;
     }
-    uint32_t memory[SK_MEMINFO_VARS] = {0};
+    uint32_t memory[SK_MEMINFO_VARS] = {};
     socklen_t bytes = sizeof memory;
     (void)getsockopt(descriptor, SOL_SOCKET, SO_MEMINFO, memory, &bytes);
     uint64_t input = memory[SK_MEMINFO_RMEM_ALLOC];
@@ -389,16 +389,17 @@ static int64_t read_machine_bytes(int sockstat)
 {
     char text[256] = "";
     const char *pages =
-        pread(sockstat, text, sizeof text - 1, 0) > 0 ? strstr(text, " mem ") : NULL;
-    return pages != NULL ? strtoll(pages + strlen(" mem "), NULL, 10) * getpagesize()
-                         : -1;
+        pread(sockstat, text, sizeof text - 1, 0) > 0 ? strstr(text, " mem ") : nullptr;
+    return pages != nullptr
+               ? strtoll(pages + strlen(" mem "), nullptr, 10) * getpagesize()
+               : -1;
 }
 
 [[noreturn]] static void *run(void *unused)
 {
     thread_set_name("socket-memory");
     (void)unused;
-    struct review review = {0};
+    struct review review = {};
     int sockstat = open("/proc/self/net/sockstat", O_RDONLY | O_CLOEXEC);
     for (;;) {
         int64_t before = read_machine_bytes(sockstat);
@@ -408,7 +409,7 @@ static int64_t read_machine_bytes(int sockstat)
             larger(atomic_load(&room_bytes) / CHANGE_SHARE, CHANGE_MIN_BYTES);
         bool is_busy = before < 0 || review.bytes >= change_bytes;
         for (int tick = 0; tick < (is_busy ? 1 : QUIET_TICKS) * scale; tick++) {
-            (void)poll(NULL, 0, TICK_MS);
+            (void)poll(nullptr, 0, TICK_MS);
             is_busy =
                 is_busy || atomic_load(&added_bytes) >= change_bytes ||
                 llabs(read_machine_bytes(sockstat) - before) >= (int64_t)change_bytes;
@@ -425,12 +426,12 @@ int socket_memory_start(void)
     sigset_t before;
     pthread_t thread;
     for (int i = 0; i < LOCKS; i++) {
-        CHECK(pthread_mutex_init(&locks[i], NULL) == 0);
+        CHECK(pthread_mutex_init(&locks[i], nullptr) == 0);
     }
     (void)sigfillset(&all);
     CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    int error = pthread_create(&thread, NULL, run, NULL);
-    CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
+    int error = pthread_create(&thread, nullptr, run, nullptr);
+    CHECK(pthread_sigmask(SIG_SETMASK, &before, nullptr) == 0);
     atomic_store(&is_started, error == 0);
     return error == 0 ? pthread_detach(thread) : error;
 }

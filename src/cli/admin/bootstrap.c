@@ -62,7 +62,7 @@ struct bootstrap {
 static int copy_stream(int stream)
 {
     FILE *copy = output_open_temporary();
-    if (copy == NULL) {
+    if (copy == nullptr) {
         return -1;
     }
     uint8_t part[BUFSIZ];
@@ -82,9 +82,9 @@ static char *write_advice(const struct backup *backup, enum restored_suspension 
     char *text = nullptr;
     size_t bytes = 0;
     FILE *advice = open_memstream(&text, &bytes);
-    CHECK(advice != NULL);
+    CHECK(advice != nullptr);
     restored_users_print(backup->kv, suspended, advice);
-    if (backup->survey != NULL) {
+    if (backup->survey != nullptr) {
         etcd_info_print_omissions(backup->survey, advice);
     }
     (void)fclose(advice);
@@ -100,7 +100,7 @@ static int check_backup(const char *path, struct bootstrap *job, struct error *o
     struct progress_bar progress = progress_bar_of_stderr();
     const struct backup_source source = {path, &widest, order->accepts_database,
                                          &progress, false};
-    struct backup backup = {0};
+    struct backup backup = {};
     int code = backup_check_wrapping(path, out_error)
                    ? backup_read(&source, &backup, out_error)
                    : CLI_DAMAGED;
@@ -111,7 +111,7 @@ static int check_backup(const char *path, struct bootstrap *job, struct error *o
         for (size_t i = 0; i < RESTORED_SUSPENSIONS; i++) {
             job->advice[i] = write_advice(&backup, (enum restored_suspension)i);
         }
-    } else if (backup.survey != NULL) {
+    } else if (backup.survey != nullptr) {
         etcd_info_print_misfits(backup.survey, stderr);
     }
     backup_fini(&backup);
@@ -123,7 +123,7 @@ static int open_backup(const char *path, struct bootstrap *job, struct error *ou
     struct founders *founders = &job->founders;
     bool is_stdin = strcmp(path, "-") == 0;
     int handle = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-    struct stat status = {0};
+    struct stat status = {};
     if (handle < 0 || fstat(handle, &status) != 0) {
         (void)error_set(out_error, "cannot read %s: %s%s", path,
                         files_strerror(errno).text, errno == EACCES ? "; try sudo" : "");
@@ -298,7 +298,7 @@ static const struct founder *find_quorum(struct founders *founders,
             return node;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* A misspelt name would give up nobody, and the recovery would wait for the node that was meant. */
@@ -331,7 +331,7 @@ judge_survivor(struct bootstrap *job, const struct founder *survivor, struct err
     struct bootstrap_order *order = &founders->order;
     const struct bootstrap_report *report = &survivor->report;
     const struct founder *witness = find_quorum(founders, survivor);
-    if (witness != NULL && !(report->is_recovered && report->has_quorum)) {
+    if (witness != nullptr && !(report->is_recovered && report->has_quorum)) {
         order->is_question = true;
         (void)error_set(
             out,
@@ -341,10 +341,10 @@ judge_survivor(struct bootstrap *job, const struct founder *survivor, struct err
             witness->report.name);
         return job->is_quorum_real ? CLI_CONFLICT : CLI_CONTINUE;
     }
-    bool is_due = order->is_question || (!job->has_acted && witness == NULL);
+    bool is_due = order->is_question || (!job->has_acted && witness == nullptr);
     if (is_due && job->has_heard_all && !is_any_busy(founders)) {
         // After a recovery that was interrupted, the order only leads the other survivors there.
-        job->has_acted = witness == NULL;
+        job->has_acted = witness == nullptr;
         memcpy(order->cluster, report->cluster,
                job->has_acted ? sizeof order->cluster : 0);
         founders_give_order(founders);
@@ -363,7 +363,7 @@ static int judge_recovery(struct bootstrap *job, struct error *out)
     const char *name = founders->order.survivor;
     const struct founder *survivor = founders_find(founders, name);
     // A member that no settings list becomes known when it calls the others.
-    if (survivor == NULL && do_all_respond(founders) && job->is_quorum_real) {
+    if (survivor == nullptr && do_all_respond(founders) && job->is_quorum_real) {
         (void)error_set(
             out,
             "no node is named %s; the settings list %s. Name a node that they "
@@ -371,7 +371,7 @@ static int judge_recovery(struct bootstrap *job, struct error *out)
             name, founders->nodes[0].report.founders);
         return CLI_USAGE;
     }
-    if (survivor == NULL || !founder_responds(survivor)) {
+    if (survivor == nullptr || !founder_responds(survivor)) {
         return CLI_CONTINUE;
     }
     if (!has_cluster(survivor)) {
@@ -437,9 +437,9 @@ static void add_obstacle(const struct founders *founders,
 
 static struct error list_obstacles(struct founders *founders)
 {
-    struct error obstacles = {0};
+    struct error obstacles = {};
     const char *survivor = founders->order.survivor;
-    if (survivor[0] != '\0' && founders_find(founders, survivor) == NULL) {
+    if (survivor[0] != '\0' && founders_find(founders, survivor) == nullptr) {
         error_add(&obstacles, "no node named %s responds", survivor);
     }
     FOUNDERS_FOREACH(node, founders)
@@ -466,7 +466,7 @@ static int run(struct bootstrap *job, uint64_t wait_ms, struct error *out)
     struct founders *founders = &job->founders;
     uint64_t started_ms = clock_now_ms();
     uint64_t explain_ms = started_ms + EXPLAIN_MS;
-    struct error said = {0};
+    struct error said = {};
     founders->progress_ms = started_ms;
     for (;;) {
         uint64_t now_ms = clock_now_ms();
@@ -481,7 +481,7 @@ static int run(struct bootstrap *job, uint64_t wait_ms, struct error *out)
             job->has_heard_all &=
                 founder_is_known(node) || now_ms >= started_ms + SILENT_MS;
         }
-        struct error verdict = {0};
+        struct error verdict = {};
         if ((code = judge(job, &verdict)) != CLI_CONTINUE) {
             *out = verdict;
             return code;
@@ -499,7 +499,7 @@ static int run(struct bootstrap *job, uint64_t wait_ms, struct error *out)
             }
             explain_ms = now_ms + EXPLAIN_MS;
         }
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
 }
 
@@ -557,7 +557,7 @@ static bool copy_option(const char *name,
                         size_t bytes,
                         struct error *out_error)
 {
-    return text == NULL ||
+    return text == nullptr ||
            (text[0] != '\0' && (size_t)snprintf(out, bytes, "%s", text) < bytes) ||
            error_set(out_error, "--%s is %s", name,
                      text[0] == '\0' ? "empty" : "too long");
@@ -567,21 +567,21 @@ static bool copy_option(const char *name,
 static const char *find_mistake(const struct given *given)
 {
     uint64_t jump = 0;
-    if (given->backup != NULL && given->survivor != NULL) {
+    if (given->backup != nullptr && given->survivor != nullptr) {
         return "give either --from or --from-node";
     }
-    if (given->backup != NULL && given->backup[0] == '\0') {
+    if (given->backup != nullptr && given->backup[0] == '\0') {
         return "--from is empty";
     }
-    if (given->given_up != NULL && given->survivor == NULL) {
+    if (given->given_up != nullptr && given->survivor == nullptr) {
         return "--give-up needs --from-node";
     }
-    if (given->accepts_database && given->backup == NULL) {
+    if (given->accepts_database && given->backup == nullptr) {
         return "--skip-hash-check needs --from";
     }
-    return given->jump != NULL && !text_parse_u64(view_of_text(given->jump), &jump)
+    return given->jump != nullptr && !text_parse_u64(view_of_text(given->jump), &jump)
                ? "--bump-revision takes a whole number"
-               : NULL;
+               : nullptr;
 }
 
 /* An empty option is refused, because without it the command would found an empty cluster. */
@@ -589,13 +589,13 @@ static bool read_order(const struct given *given,
                        struct bootstrap_order *order,
                        struct error *out_error)
 {
-    order->kind = given->backup != NULL     ? BOOTSTRAP_RESTORE
-                  : given->survivor != NULL ? BOOTSTRAP_RECOVER
-                                            : BOOTSTRAP_FOUND;
+    order->kind = given->backup != nullptr     ? BOOTSTRAP_RESTORE
+                  : given->survivor != nullptr ? BOOTSTRAP_RECOVER
+                                               : BOOTSTRAP_FOUND;
     order->is_question = true;
     order->accepts_database = given->accepts_database;
     const char *mistake = find_mistake(given);
-    return (mistake == NULL || error_set(out_error, "%s", mistake)) &&
+    return (mistake == nullptr || error_set(out_error, "%s", mistake)) &&
            copy_option("from-node", given->survivor, order->survivor,
                        sizeof order->survivor, out_error) &&
            copy_option("give-up", given->given_up, order->given_up,
@@ -614,7 +614,7 @@ const struct cli_option cli_bootstrap_options[] = {
      "with --from-node: voters that cannot run, separated by\n"
      "commas. Writes that only they have are lost"},
     {"bump-revision", "N", FIELD(jump), "raise the revision by N, and not by the clock"},
-    {"skip-hash-check", NULL, FIELD(accepts_database),
+    {"skip-hash-check", nullptr, FIELD(accepts_database),
      "accept a copy of etcd's member/snap/db"},
     {"wait", "TIME", FIELD(wait),
      "give up after this long without progress. Default: 1m"},
@@ -622,15 +622,15 @@ const struct cli_option cli_bootstrap_options[] = {
     {"config", "FILE", FIELD(remote.target.config)},
     {"endpoints", "LIST", FIELD(remote.target.endpoints)},
     {"secret", "FILE", FIELD(remote.target.secret)},
-    {0},
+    {},
 };
 
 int cli_run_bootstrap(int argc, char **argv)
 {
-    struct given given = {0};
-    struct cli_arguments arguments = {0};
+    struct given given = {};
+    struct cli_arguments arguments = {};
     uint64_t wait_ms = WAIT_MS;
-    int code = cli_parse(argc, argv, cli_bootstrap_options, &given, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_bootstrap_options, &given, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -640,11 +640,11 @@ int cli_run_bootstrap(int argc, char **argv)
         return CLI_USAGE;
     }
     struct bootstrap *job = alloc_zeroed(1, sizeof *job);
-    struct error error = {0};
+    struct error error = {};
     code = read_order(&given, &job->founders.order, &error)
                ? target_find(argv[0], &given.remote.target, &job->founders.target)
                : CLI_USAGE;
-    if (code == CLI_OK && given.backup != NULL) {
+    if (code == CLI_OK && given.backup != nullptr) {
         code = open_backup(given.backup, job, &error);
     }
     code = code == CLI_OK ? run(job, wait_ms, &error) : code;

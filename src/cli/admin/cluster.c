@@ -16,12 +16,12 @@ static void print_members(const struct remote *remote,
                           const struct consens_answer *answer)
 {
     json_t *members = member_rows_read(view_of(answer->value, answer->value_bytes));
-    if (members == NULL) {
+    if (members == nullptr) {
         log_message("consens %s: cannot parse the member list; use --json to print it "
                     "unparsed",
                     remote->command);
     }
-    struct cs_buffer lines = {0};
+    struct cs_buffer lines = {};
     if (terminal_is(stdout)) {
         member_rows_add_overview(members, terminal_size(stdout).ws_col, &lines);
     } else {
@@ -38,7 +38,7 @@ static bool is_listed(const struct consens_answer *list, const char *name)
     for (size_t i = 0; i < json_array_size(members); i++) {
         const char *listed =
             json_string_value(json_object_get(json_array_get(members, i), "name"));
-        is_found = is_found || (listed != NULL && member_rows_is_name(name, listed));
+        is_found = is_found || (listed != nullptr && member_rows_is_name(name, listed));
     }
     json_decref(members);
     return is_found;
@@ -55,7 +55,7 @@ static void print_absent(const struct remote *remote,
 {
     const struct consens_answer *list = consens_future_get(earlier);
     bool is_retry = answer.try_count > 1;
-    struct error text = {0};
+    struct error text = {};
     if (is_retry && is_listed(list, name)) {
         (void)error_set(&text, "%s is no longer a member", name);
         answer.code = CONSENS_OK;
@@ -83,7 +83,7 @@ static void print_absent(const struct remote *remote,
 /* Removing is idempotent, so a name that is no member's is no error. */
 static int change_member(struct remote *remote, const char *name)
 {
-    consens_client_t *client = NULL;
+    consens_client_t *client = nullptr;
     consens_request_t *request = remote_request(remote->operation, name);
     int code =
         remote_set_options(remote, request) ? remote_connect(remote, &client) : CLI_USAGE;
@@ -93,12 +93,12 @@ static int change_member(struct remote *remote, const char *name)
     }
     consens_future_t *earlier =
         remote->operation == OP_MEMBER_REMOVE
-            ? remote_send(client, remote_request(OP_MEMBERS, NULL))
-            : NULL;
+            ? remote_send(client, remote_request(OP_MEMBERS, nullptr))
+            : nullptr;
     consens_future_t *future = remote_send(client, request);
     const struct consens_answer *answer = consens_future_get(future);
     consens_client_destroy(&client); // so a list that is still missing causes no wait
-    if (earlier != NULL && answer->code == CONSENS_NOT_FOUND) {
+    if (earlier != nullptr && answer->code == CONSENS_NOT_FOUND) {
         print_absent(remote, name, *answer, earlier);
     } else {
         code = remote_check(remote, answer);
@@ -143,14 +143,14 @@ int cli_run_member(struct remote *remote)
     }
     bool is_keep = arguments.count > 0 && strcmp(arguments.values[0], "keep") == 0;
     if (!is_keep &&
-        (remote->keep.removes || remote->keep.promotes || remote->keep.wait != NULL)) {
+        (remote->keep.removes || remote->keep.promotes || remote->keep.wait != nullptr)) {
         log_message("consens member: only keep takes --remove, --promote and --wait");
         return CLI_USAGE;
     }
     remote->operation =
         arguments.count > 0 ? find_member_operation(arguments.values[0]) : 0;
     if (remote->operation == OP_MEMBERS && arguments.count == 1) {
-        return remote_run(remote, remote_request(OP_MEMBERS, NULL), print_members,
+        return remote_run(remote, remote_request(OP_MEMBERS, nullptr), print_members,
                           remote_print_line);
     }
     if (op_changes_members(remote->operation) && arguments.count == 2 &&

@@ -49,7 +49,7 @@ static int send_order(const struct founders *founders, struct founder *node)
         free(part);
         return CLI_IO_ERROR;
     }
-    struct cs_buffer order = {0};
+    struct cs_buffer order = {};
     struct bootstrap_order placed = founders->order;
     placed.offset = offset;
     placed.is_question |=
@@ -99,7 +99,7 @@ struct founder *founders_find(struct founders *founders, const char *name)
             return node;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static void add_nodes(struct founders *founders, const char *names, const char *addresses)
@@ -113,7 +113,7 @@ static void add_nodes(struct founders *founders, const char *names, const char *
         size_t bytes = strcspn(names, ",");
         (void)snprintf(name, sizeof name, "%.*s", (int)bytes, names);
         names += bytes + (names[bytes] == ',');
-        if (founders_find(founders, name) == NULL &&
+        if (founders_find(founders, name) == nullptr &&
             endpoints->count < CONSENS_ENDPOINTS_MAX &&
             !endpoints_has(endpoints, listed.items[i].name)) {
             endpoints->items[endpoints->count++] = listed.items[i];
@@ -144,16 +144,16 @@ int founders_exchange(struct founders *founders, uint64_t now_ms)
     FOUNDERS_FOREACH(node, founders)
     {
         // A container's name resolves only while it runs.
-        if (node->client == NULL && now_ms >= node->next_ms) {
+        if (node->client == nullptr && now_ms >= node->next_ms) {
             node->client = target_try_connect(
                 &founders->target, 1u << (node - founders->nodes), &node->failure);
-            node->next_ms = now_ms + (node->client == NULL ? LOOK_UP_EVERY_MS : 0);
+            node->next_ms = now_ms + (node->client == nullptr ? LOOK_UP_EVERY_MS : 0);
         }
-        if (code == CLI_OK && node->future != NULL &&
+        if (code == CLI_OK && node->future != nullptr &&
             consens_future_is_done(node->future)) {
             code = take_response(founders, node, now_ms);
         }
-        if (code == CLI_OK && node->future == NULL && now_ms >= node->next_ms) {
+        if (code == CLI_OK && node->future == nullptr && now_ms >= node->next_ms) {
             code = send_order(founders, node);
         }
     }
@@ -190,7 +190,7 @@ bool founders_check_no_quorum(const struct target_options *options,
                    target_find("recover", options, &founders->target) == CLI_OK &&
                    founders_exchange(founders, clock_now_ms()) == CLI_OK;
     // The first responses arrive meanwhile. A member that dials this node is worth a longer wait.
-    bool is_dialed = probe_finds_peer(settings, NULL, 0, PROBE_ROUND_MS);
+    bool is_dialed = probe_finds_peer(settings, nullptr, 0, PROBE_ROUND_MS);
     uint64_t until_ms = clock_now_ms() + (is_dialed ? QUORUM_WAIT_MS : 0);
     uint32_t known_count = 0;
     bool has_quorum = false;
@@ -204,7 +204,7 @@ bool founders_check_no_quorum(const struct target_options *options,
         }
         goes_on = !has_quorum && known_count + 1 < founders->target.endpoints.count &&
                   clock_now_ms() < until_ms;
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     founders_close(founders);
     free(founders);

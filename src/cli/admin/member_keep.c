@@ -71,10 +71,10 @@ struct keep {
 static int fail_with(struct keep *keep, consens_future_t **future)
 {
     int code = remote_exit_code(consens_future_get(*future));
-    if (keep->failure == NULL || code != CLI_CONFLICT) {
+    if (keep->failure == nullptr || code != CLI_CONFLICT) {
         consens_future_destroy(&keep->failure);
         keep->failure = *future;
-        *future = NULL;
+        *future = nullptr;
     }
     consens_future_destroy(future);
     keep->may_pass = code != CLI_USAGE && code != CLI_DENIED;
@@ -91,7 +91,7 @@ static void forget_failure(struct keep *keep)
 static struct error describe_failure(const struct keep *keep)
 {
     struct error text = keep->reason;
-    if (keep->failure != NULL) {
+    if (keep->failure != nullptr) {
         const struct consens_answer *answer = consens_future_get(keep->failure);
         (void)error_set(&text, "%s: %s", answer->word, answer->detail);
     }
@@ -122,7 +122,7 @@ static bool read_member(const struct keep *keep,
                         struct member *out)
 {
     const char *name = json_string_value(json_object_get(row, "name"));
-    if (name == NULL || strlen(name) >= sizeof out->name) {
+    if (name == nullptr || strlen(name) >= sizeof out->name) {
         return false;
     }
     *out = (struct member){.is_replica = member_rows_has(row, "membership", "replica")};
@@ -165,7 +165,7 @@ static int fetch_list(struct keep *keep, struct member_list *out)
     out->is_current = remote_exit_code(consens_future_get(read)) <= CLI_NOT_FOUND;
     consens_future_destroy(&read);
     consens_future_t *future = remote_send_timed(
-        keep->client, remote_request(OP_MEMBERS, NULL), keep->timeout_ms);
+        keep->client, remote_request(OP_MEMBERS, nullptr), keep->timeout_ms);
     if (remote_exit_code(consens_future_get(future)) != CLI_OK) {
         return fail_with(keep, &future);
     }
@@ -208,8 +208,8 @@ static bool takes_from(const struct keep *keep, const struct member *member)
 /* A mistyped name must not cost a voter. */
 static int check_names(struct keep *keep, const struct member_list *list)
 {
-    struct error strangers = {0};
-    struct error others = {0};
+    struct error strangers = {};
+    struct error others = {};
     bool has_transferee = false; // a named member that votes, or will
     for (uint32_t i = 0; i < list->count; i++) {
         const struct member *member = &list->members[i];
@@ -272,7 +272,7 @@ static int change(struct keep *keep, const struct member *member)
     if (code == CLI_OK && (member->is_named || takes_from(keep, member))) {
         note_change(keep, view_of(answer->value, answer->value_bytes));
     } else if (operation == OP_MEMBER_REMOVE && answer->try_count > 1) {
-        struct error text = {0};
+        struct error text = {};
         (void)error_set(&text, "%s is no longer a member", member->name);
         note_change(keep, view_of_text(text.text));
     }
@@ -319,7 +319,7 @@ static int change_one(struct keep *keep, const struct member_list *list)
 static int attempt(struct keep *keep)
 {
     while (keep->done_count < STEPS_MAX) {
-        struct member_list list = {0};
+        struct member_list list = {};
         int code = fetch_list(keep, &list);
         code = code == CLI_OK ? check_names(keep, &list) : code;
         if (code == CLI_OK && !list.is_current && count_pending(&list) == 0) {
@@ -342,7 +342,7 @@ static int attempt(struct keep *keep)
 
 static int attempt_until(struct keep *keep, uint64_t until_ms)
 {
-    struct error shown = {0};
+    struct error shown = {};
     int code = attempt(keep);
     while (code != CLI_OK && keep->may_pass && clock_now_ms() < until_ms) {
         const struct error why = describe_failure(keep);
@@ -351,7 +351,7 @@ static int attempt_until(struct keep *keep, uint64_t until_ms)
             shown = why;
         }
         forget_failure(keep);
-        (void)poll(NULL, 0, RETRY_MS);
+        (void)poll(nullptr, 0, RETRY_MS);
         code = attempt(keep);
     }
     return code;
@@ -361,12 +361,12 @@ static int attempt_until(struct keep *keep, uint64_t until_ms)
 
 static int report(const struct keep *keep, int code)
 {
-    if (keep->failure != NULL) {
+    if (keep->failure != nullptr) {
         code = remote_check(keep->remote, consens_future_get(keep->failure));
     } else if (code != CLI_OK) {
         log_message("consens member: %s", describe_failure(keep).text);
     } else if (keep->remote->is_json) {
-        struct cs_buffer line = {0};
+        struct cs_buffer line = {};
         struct json json = json_open_line(&line);
         json_put_text(&json, "code", "ok");
         json_put_u64(&json, "changes", keep->change_count);
@@ -402,10 +402,10 @@ int cli_keep_members(const struct remote *remote, struct cli_arguments names)
 const struct cli_option cli_member_options[] = {
     {.help = "\n"
              "keep demotes all members but the named ones, one by one. It takes:\n"},
-    {"remove", NULL, FIELD(removes), "remove them instead, running or not"},
-    {"promote", NULL, FIELD(promotes), "first give the named replicas a vote"},
+    {"remove", nullptr, FIELD(removes), "remove them instead, running or not"},
+    {"promote", nullptr, FIELD(promotes), "first give the named replicas a vote"},
     {"wait", "TIME", FIELD(wait),
      "retry this long while a change is refused or the\n"
      "cluster is unavailable"},
-    {0},
+    {},
 };

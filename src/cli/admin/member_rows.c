@@ -10,7 +10,7 @@ json_t *member_rows_read(struct cs_view json)
 {
     json_t *body = in_json_load(json);
     json_t *members = json_object_get(body, "members");
-    members = json_is_array(members) ? json_incref(members) : NULL;
+    members = json_is_array(members) ? json_incref(members) : nullptr;
     json_decref(body);
     return members;
 }
@@ -50,9 +50,9 @@ static void add_plain(const json_t *members,
 {
     struct table table = {.heading = heading, .columns = SIZE_MAX};
     for (size_t i = 0; i < json_array_size(members); i++) {
-        for (const char *const *field = fields; *field != NULL; field++) {
+        for (const char *const *field = fields; *field != nullptr; field++) {
             add_cell(json_object_get(json_array_get(members, i), *field),
-                     field[1] != NULL ? "\t" : "\n", &table.rows);
+                     field[1] != nullptr ? "\t" : "\n", &table.rows);
         }
     }
     table_flush(&table, out);
@@ -65,14 +65,14 @@ void member_rows_add_fields(const json_t *members, struct cs_buffer *out)
         json_is_string(json_object_get(json_array_get(members, 0), "membership"));
     add_plain(members, has_kinds ? TITLES "\tMEMBERSHIP" : TITLES,
               (const char *[]){"name", "role", "address", "durable", "decided", "behind",
-                               "unheard_ms", has_kinds ? "membership" : NULL, NULL},
+                               "unheard_ms", has_kinds ? "membership" : nullptr, nullptr},
               out);
 }
 
 void member_rows_add_details(const json_t *members, struct cs_buffer *out)
 {
     add_plain(members, "NAME\tPEER ADDRESS\tSTORED SLOT\tCOMMITTED SLOT",
-              (const char *[]){"name", "address", "durable", "decided", NULL}, out);
+              (const char *[]){"name", "address", "durable", "decided", nullptr}, out);
 }
 
 static bool cannot_serve(const json_t *member)
@@ -96,10 +96,11 @@ static void add_role(const json_t *member, struct cs_buffer *out)
         {"forming", "voter", "forming", TONE_WARNING},
         {"abstaining", "voter", "not voting", TONE_WARNING},
         {"unheard", "voter", "unreachable", TONE_BAD},
-        {NULL, "voter", "unknown", TONE_WARNING},
+        {nullptr, "voter", "unknown", TONE_WARNING},
     };
     size_t i = 0;
-    while (WORDS[i].field != NULL && !member_rows_has(member, "role", WORDS[i].field)) {
+    while (WORDS[i].field != nullptr &&
+           !member_rows_has(member, "role", WORDS[i].field)) {
         i++;
     }
     const bool is_stuck = WORDS[i].tone == TONE_GOOD && cannot_serve(member);
@@ -122,7 +123,7 @@ void member_rows_add_overview(const json_t *members,
         const json_t *member = json_array_get(members, i);
         // A node that cannot serve does not know how far the others have got.
         const json_t *behind =
-            cannot_serve(member) ? NULL : json_object_get(member, "behind");
+            cannot_serve(member) ? nullptr : json_object_get(member, "behind");
         const json_t *silent_ms = json_object_get(member, "unheard_ms");
         const json_t *url = json_object_get(member, "url");
         add_cell(json_object_get(member, "name"), "\t", &table.rows);

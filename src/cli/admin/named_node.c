@@ -31,7 +31,7 @@ aim(const json_t *body, const char *name, struct target *target, struct error *o
                          text_of(member, "client_secure").bytes > 0;
         const char *address = json_string_value(
             json_object_get(member, is_secure ? "client_secure" : "client"));
-        return address != NULL
+        return address != nullptr
                    ? endpoints_parse(address, &target->endpoints, out_error)
                    : error_set(out_error, "%s advertises no client port; read its log",
                                name);
@@ -96,5 +96,5 @@ int named_node_connect(const struct remote *remote, consens_client_t **out_clien
     json_decref(body);
     consens_future_destroy(&future);
     consens_client_destroy(&client);
-    return code == CLI_OK && *out_client == NULL ? CLI_USAGE : code;
+    return code == CLI_OK && *out_client == nullptr ? CLI_USAGE : code;
 }

@@ -48,8 +48,8 @@ int offline_load(const struct settings_source *source,
 {
     static struct as_etcd_raw_settings raw;
     struct settings_source changed = *source;
-    if (data_dir != NULL) {
-        if (source->data != NULL || source->http != NULL || data_dir[0] == '\0') {
+    if (data_dir != nullptr) {
+        if (source->data != nullptr || source->http != nullptr || data_dir[0] == '\0') {
             (void)error_set(
                 out_error,
                 "--data-dir needs a directory, and cannot be combined with --data or "
@@ -69,12 +69,13 @@ int offline_load(const struct settings_source *source,
         read_name(data_dir, name);
         memset(&raw, 0, sizeof raw);
         if (!give(&raw, "data-dir", data_dir, out_error) ||
-            !give(&raw, "name", source->node != NULL ? source->node : name, out_error)) {
+            !give(&raw, "name", source->node != nullptr ? source->node : name,
+                  out_error)) {
             return CLI_USAGE;
         }
         changed.as_etcd = &raw;
-        changed.node = NULL;
-        changed.join = NULL;
+        changed.node = nullptr;
+        changed.join = nullptr;
     }
     return settings_load(&changed, out_settings, out_error->text, sizeof out_error->text);
 }

@@ -48,14 +48,15 @@ static void describe(const struct fetch_response *response,
     const char *node = json_string_value(json_object_get(response->body, "node"));
     bool is_ready =
         response->status == 200 && json_is_true(json_object_get(response->body, "ready"));
-    if (is_ready && node != NULL && own_name[0] != '\0' && strcmp(node, own_name) != 0) {
+    if (is_ready && node != nullptr && own_name[0] != '\0' &&
+        strcmp(node, own_name) != 0) {
         (void)snprintf(out_reason, HOST_ERROR_BYTES,
                        "the node there is named %.100s, not %s. Restart it with these "
                        "settings, or correct --node or CONSENS_NODE",
                        node, own_name);
     } else if (is_ready) {
         out_reason[0] = '\0';
-    } else if (response->status == 503 && detail != NULL && detail[0] != '\0') {
+    } else if (response->status == 503 && detail != nullptr && detail[0] != '\0') {
         (void)snprintf(out_reason, HOST_ERROR_BYTES, "%s", detail);
     } else if (gateway_is_barred(response)) {
         struct error reason = {};
@@ -65,8 +66,8 @@ static void describe(const struct fetch_response *response,
         (void)snprintf(out_reason, HOST_ERROR_BYTES, "it is not an HTTP port");
     } else {
         (void)snprintf(out_reason, HOST_ERROR_BYTES, "/-/ready has status %u%s%s",
-                       response->status, detail != NULL ? ": " : "",
-                       detail != NULL ? detail : "");
+                       response->status, detail != nullptr ? ": " : "",
+                       detail != nullptr ? detail : "");
     }
 }
 
@@ -80,7 +81,7 @@ static void ask_etcd_port(struct fetch_request *request,
                           char out_reason[HOST_ERROR_BYTES])
 {
     struct fetch_response response;
-    struct error reason = {0};
+    struct error reason = {};
     request->path = "/readyz";
     if (fetch_get(request, &response, &reason) == FETCH_OK && response.status != 200) {
         (void)error_set(&reason, "/readyz has status %u", response.status);
@@ -106,9 +107,9 @@ static void ask(const struct endpoint *endpoint,
                                     .trusted = login->request.trusted,
                                     .fields = login->request.fields};
     struct fetch_response response;
-    struct error reason = {0};
+    struct error reason = {};
     enum fetch_outcome outcome = fetch_get(&request, &response, &reason);
-    if (is_https ? response.lacks_tls && request.trusted == NULL
+    if (is_https ? response.lacks_tls && request.trusted == nullptr
                  : response.status == 400) {
         json_decref(response.body);
         request.is_https = !is_https;
@@ -133,7 +134,7 @@ static void ask_addresses(const struct endpoint *endpoint, struct host *host)
     struct client_credential trust = {};
     char text[ENVIRONMENT_TEXT_BYTES];
     const char *ca = environment_read("CONSENS_CA", text);
-    (void)snprintf(trust.ca_file, sizeof trust.ca_file, "%s", ca != NULL ? ca : "");
+    (void)snprintf(trust.ca_file, sizeof trust.ca_file, "%s", ca != nullptr ? ca : "");
     (void)snprintf(host->error, sizeof host->error, "its host has no usable address");
     for (uint32_t i = 0; i < host->count && host->error[0] != '\0'; i++) {
         struct address address;
@@ -156,7 +157,7 @@ static bool read_endpoint(struct endpoint *endpoint, struct error *out_reason)
     if (!url_read_endpoint(endpoint, out_reason)) {
         return false;
     }
-    if (endpoint->locate == NULL) {
+    if (endpoint->locate == nullptr) {
         return error_set(out_reason, "it is a client port; pass the node's URL, such as "
                                      "http://localhost:3000");
     }
@@ -177,7 +178,7 @@ static bool find_own_url(struct settings_source *source,
                                                                          : "http://",
                          settings.nodes[settings.node_index].http, out_url);
     // The nodes of a file often have the same port, and so may the package's single node.
-    if (source->node != NULL) {
+    if (source->node != nullptr) {
         memcpy(own_name, settings.nodes[settings.node_index].name, sizeof own_name);
     }
     return true;
@@ -187,8 +188,9 @@ static bool find_own_url(struct settings_source *source,
 static bool describes_node(const struct settings_source *source)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
-    return source->file != NULL || source->nodes != NULL || source->cluster != NULL ||
-           source->port != NULL || environment_read("CONSENS_HTTP", text) != NULL;
+    return source->file != nullptr || source->nodes != nullptr ||
+           source->cluster != nullptr || source->port != nullptr ||
+           environment_read("CONSENS_HTTP", text) != nullptr;
 }
 
 static bool
@@ -196,20 +198,20 @@ find_endpoints(struct given *given, struct endpoints *out, struct error *out_err
 {
     char text[ENVIRONMENT_TEXT_BYTES];
     const char *list = given->endpoints;
-    if (list == NULL && !describes_node(&given->source)) {
+    if (list == nullptr && !describes_node(&given->source)) {
         list = environment_read("CONSENS_ENDPOINTS", text);
     }
     struct sources sources = {.endpoints = list};
-    if (given->source.http == NULL && !describes_node(&given->source) &&
+    if (given->source.http == nullptr && !describes_node(&given->source) &&
         !sources_add_system_file(&sources, out_error)) {
         return false;
     }
     struct settings_source source = given->source;
-    source.file = sources.config != NULL ? sources.config : source.file;
-    bool is_found =
-        (list != NULL || find_own_url(&source, text, out_error)) &&
-        endpoints_parse_with(read_endpoint, list != NULL ? list : text, out, out_error);
-    if (list == NULL && source.http == NULL && !describes_node(&source)) {
+    source.file = sources.config != nullptr ? sources.config : source.file;
+    bool is_found = (list != nullptr || find_own_url(&source, text, out_error)) &&
+                    endpoints_parse_with(read_endpoint, list != nullptr ? list : text,
+                                         out, out_error);
+    if (list == nullptr && source.http == nullptr && !describes_node(&source)) {
         out->items[0].advice =
             "That is the default node; name another with --endpoints or "
             "CONSENS_ENDPOINTS, or with --config and --node";
@@ -265,14 +267,14 @@ static bool wait_for_any(struct probe *probes, uint32_t count, uint64_t wait_ms)
         if (now_ms >= started_ms + CONSOLE_SILENT_WAIT_MS) {
             console_say_waiting("ready", "for a node that can serve requests");
         }
-        (void)poll(NULL, 0, 1 + (int)pause_ms / 10);
+        (void)poll(nullptr, 0, 1 + (int)pause_ms / 10);
     }
 }
 
 static bool
 is_any_ready(const struct endpoints *endpoints, uint64_t wait_ms, struct error *out_error)
 {
-    struct probe probes[CONSENS_ENDPOINTS_MAX] = {0};
+    struct probe probes[CONSENS_ENDPOINTS_MAX] = {};
     for (uint32_t i = 0; i < endpoints->count; i++) {
         probes[i].task = host_new(&endpoints->items[i]);
     }
@@ -302,24 +304,24 @@ const struct cli_option cli_ready_options[] = {
     {"node", "NAME", FIELD(source.node)},
     {"http", "HOST:PORT", FIELD(source.http)},
     {"secret", "FILE", FIELD(source.secret)},
-    {0},
+    {},
 };
 
 static bool read_wait(const char *text, struct value *out, struct error *out_error)
 {
     const struct value_rule rule = {VALUE_DURATION, .max = WAIT_MS_MAX};
     struct error why;
-    return text == NULL || value_parse(&rule, text, out, &why) ||
+    return text == nullptr || value_parse(&rule, text, out, &why) ||
            error_set(out_error, "--wait: %s", why.text);
 }
 
 int cli_run_ready(int argc, char **argv)
 {
-    struct settings_environment environment = {0};
-    struct given given = {0};
-    struct cli_arguments arguments = {0};
+    struct settings_environment environment = {};
+    struct given given = {};
+    struct cli_arguments arguments = {};
     settings_source_from_environment(&environment, &given.source);
-    int code = cli_parse(argc, argv, cli_ready_options, &given, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_ready_options, &given, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code == CLI_SHOW_HELP ? code : NOT_READY;
     }
@@ -331,14 +333,14 @@ int cli_run_ready(int argc, char **argv)
     own_certificate = given.certificate;
     own_key = given.key;
     struct endpoints endpoints;
-    struct value wait = {0};
-    struct error error = {0};
+    struct value wait = {};
+    struct error error = {};
     bool is_valid = read_wait(given.wait, &wait, &error) &&
                     find_endpoints(&given, &endpoints, &error);
     if (is_valid && is_any_ready(&endpoints, wait.number, &error)) {
         return CLI_OK;
     }
-    if (is_valid && endpoints.items[0].advice != NULL) {
+    if (is_valid && endpoints.items[0].advice != nullptr) {
         error_add(&error, ". %s", endpoints.items[0].advice);
     }
     console_sanitize(error.text);

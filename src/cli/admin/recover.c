@@ -121,7 +121,7 @@ static bool write_backup(struct recovery *recovery, struct error *out_error)
                                 .remove_file = skip_remove,
                                 .sync_directory = skip_sync,
                                 .free_bytes = unknown_space};
-    struct error cause = {0};
+    struct error cause = {};
     struct snapshot_file file;
     struct snapshot_report report;
     if (!output_begin(output, kv_bytes(recovery->replay.kv), out_error) ||
@@ -162,7 +162,7 @@ static void add_argument(struct error *out, const char *argument)
 
 static void add_option(struct error *out, const char *name, const char *value)
 {
-    if (value != NULL) {
+    if (value != nullptr) {
         add_argument(out, name);
         add_argument(out, value);
     }
@@ -172,28 +172,28 @@ static void add_option(struct error *out, const char *name, const char *value)
 static struct error node_options(const struct recovery *recovery, uint32_t member)
 {
     const struct settings *settings = &recovery->settings;
-    struct error command = {0};
-    if (recovery->data_dir != NULL) {
+    struct error command = {};
+    if (recovery->data_dir != nullptr) {
         add_option(&command, "--data-dir", recovery->data_dir);
         return command;
     }
     add_option(&command, "--config", recovery->source.file);
     add_option(&command, "--node",
-               settings->is_file_cluster ? settings->nodes[member].name : NULL);
+               settings->is_file_cluster ? settings->nodes[member].name : nullptr);
     add_option(&command, "--http",
-               member == settings->node_index ? recovery->source.http : NULL);
+               member == settings->node_index ? recovery->source.http : nullptr);
     add_option(&command, "--secret", recovery->source.secret);
     char data[ENVIRONMENT_TEXT_BYTES];
     add_option(&command, "--data",
-               recovery->source.data != NULL ? recovery->source.data
-                                             : environment_read("CONSENS_DATA", data));
+               recovery->source.data != nullptr ? recovery->source.data
+                                                : environment_read("CONSENS_DATA", data));
     return command;
 }
 
 static struct error restore_command(const struct recovery *recovery, uint32_t member)
 {
-    struct error command = {0};
-    if (recovery->data_dir != NULL && !terminal_is(stdout)) {
+    struct error command = {};
+    if (recovery->data_dir != nullptr && !terminal_is(stdout)) {
         shell_command_add_command(&command);
     } else {
         error_add(&command, "%s", hints_program(stdout));
@@ -208,7 +208,7 @@ static struct error describe_loss(const struct recovery *recovery)
 {
     const struct settings *settings = &recovery->settings;
     const struct offline_replay *replay = &recovery->replay;
-    struct error loss = {0};
+    struct error loss = {};
     error_add(&loss, "Writes after revision %llu are lost, if there were any",
               (unsigned long long)replay->head.revision);
     if ((replay->members & (replay->members - 1)) != 0) {
@@ -259,7 +259,7 @@ static void put_survivor(struct json *json, const struct recovery *recovery)
 {
     const struct offline_replay *replay = &recovery->replay;
     const struct settings *settings = &recovery->settings;
-    struct error ballot = {0};
+    struct error ballot = {};
     format_ballot(replay->accepted, &ballot);
     json_put_text(json, "node", settings->nodes[settings->node_index].name);
     json_put_u64(json, "revision", replay->head.revision);
@@ -275,7 +275,7 @@ static void put_survivor(struct json *json, const struct recovery *recovery)
 static bool print_json(const struct recovery *recovery)
 {
     const struct settings *settings = &recovery->settings;
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     struct json json = json_open_line(&line);
     put_survivor(&json, recovery);
     json_put_text(&json, "cluster_id",
@@ -292,7 +292,7 @@ static bool print_text(const struct recovery *recovery)
     const struct offline_replay *replay = &recovery->replay;
     const struct settings *settings = &recovery->settings;
     FILE *stream = output_messages(&recovery->output);
-    struct error ballot = {0};
+    struct error ballot = {};
     format_ballot(replay->accepted, &ballot);
     terminal_say(stream,
                  "%s: revision %llu, %llu keys, written to %s\n"
@@ -352,7 +352,7 @@ static bool print_forced(const struct recovery *recovery, const char *kept_name)
     char kept[sizeof settings->data_directory + FILES_NAME_BYTES];
     (void)snprintf(kept, sizeof kept, "%s/%s", settings->data_directory, kept_name);
     if (recovery->is_json) {
-        struct cs_buffer line = {0};
+        struct cs_buffer line = {};
         struct json json = json_open_line(&line);
         put_survivor(&json, recovery);
         json_put_bytes_flat(&json, "kept", view_of_text(kept));
@@ -485,7 +485,7 @@ static int check_no_quorum(const struct recovery *recovery,
 static int recover_in_place(struct recovery *recovery, struct error *out_error)
 {
     const char *directory = recovery->settings.data_directory;
-    struct files files = {0};
+    struct files files = {};
     struct recover_job job = {&recovery->settings, &files, &recovery->replay,
                               .chance = recover_draw_chance()};
     // Inspected first, because opening would create a directory that is missing.
@@ -512,7 +512,7 @@ static int recover_in_place(struct recovery *recovery, struct error *out_error)
 /* Runs --newest, which tells the operator which survivor to recover from. Returns the exit code. */
 static int name_newest(const struct recovery *recovery, const struct cli_arguments *files)
 {
-    struct error error = {0};
+    struct error error = {};
     int code = CLI_USAGE;
     if (recovery->is_forced || recovery->is_partial) {
         (void)error_set(&error,
@@ -535,27 +535,27 @@ const struct cli_option cli_recover_options[] = {
     {"data", "DIR", FIELD(source.data)},
     {"secret", "FILE", FIELD(source.secret)},
     {"data-dir", "DIR", FIELD(data_dir), "the data-dir of a node that starts as etcd"},
-    {"force", NULL, FIELD(is_forced),
+    {"force", nullptr, FIELD(is_forced),
      "write no backup, but make this node a new cluster of one,\n"
      "which the others join empty. Its old files are kept"},
-    {"newest", NULL, FIELD(is_newest),
+    {"newest", nullptr, FIELD(is_newest),
      "compare the reports or backups of several survivors,\n"
      "name the newest, and say why. Changes nothing"},
-    {"partial", NULL, FIELD(is_partial),
+    {"partial", nullptr, FIELD(is_partial),
      "if the log is damaged, save the state before the damage"},
-    {"json", NULL, FIELD(is_json), "print the report as one JSON object"},
-    {0},
+    {"json", nullptr, FIELD(is_json), "print the report as one JSON object"},
+    {},
 };
 
 int cli_run_recover(int argc, char **argv)
 {
-    struct settings_environment environment = {0};
-    struct recovery recovery = {0};
+    struct settings_environment environment = {};
+    struct recovery recovery = {};
     struct settings_source *source = &recovery.source;
     settings_source_from_environment(&environment, source);
-    struct cli_arguments arguments = {0};
-    struct error error = {0};
-    int code = cli_parse(argc, argv, cli_recover_options, &recovery, NULL, &arguments);
+    struct cli_arguments arguments = {};
+    struct error error = {};
+    int code = cli_parse(argc, argv, cli_recover_options, &recovery, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -569,15 +569,15 @@ int cli_run_recover(int argc, char **argv)
         return CLI_USAGE;
     }
     // Nothing listens, so no host name is needed.
-    source->is_any_node = source->node != NULL;
+    source->is_any_node = source->node != nullptr;
     source->is_offline = true;
     code = offline_load(source, recovery.data_dir, &recovery.settings, &error);
     if (code == CLI_OK) {
         code = recovery.is_forced ? recover_in_place(&recovery, &error)
                                   : recover(&recovery, arguments.values[0], &error);
     }
-    if (source->file == NULL && recovery.data_dir == NULL &&
-        strstr(error.text, "holds no data") != NULL) {
+    if (source->file == nullptr && recovery.data_dir == nullptr &&
+        strstr(error.text, "holds no data") != nullptr) {
         error_add(&error, ". But first look for a node's subdirectory, such as n1: pass "
                           "that as --data, or use --config FILE --node NAME");
     }

@@ -17,12 +17,12 @@
 static bool
 check_clusters(const struct log_position *all, size_t count, struct error *out_error)
 {
-    const struct log_position *known = NULL;
+    const struct log_position *known = nullptr;
     for (const struct log_position *one = all; one < all + count; one++) {
         if (one->cluster.text[0] == '\0') {
             continue;
         }
-        if (known != NULL && strcmp(known->cluster.text, one->cluster.text) != 0) {
+        if (known != nullptr && strcmp(known->cluster.text, one->cluster.text) != 0) {
             return error_set(out_error,
                              "%s and %s are of different clusters, %s and %s. "
                              "Give only the files of the cluster to recover",
@@ -57,14 +57,14 @@ static bool is_cut_before_a_decision(const struct log_position *log,
 static const struct log_position *
 find_best(const struct log_position *all, size_t count, cs_slot slot)
 {
-    const struct log_position *best = NULL;
+    const struct log_position *best = nullptr;
     for (const struct log_position *one = all; one < all + count; one++) {
         if (!one->has_ballot || one->decided < slot ||
             is_cut_before_a_decision(one, all, count)) {
             continue;
         }
         int order =
-            best == NULL ? 1 : paxos_ballot_compare(one->accepted, best->accepted);
+            best == nullptr ? 1 : paxos_ballot_compare(one->accepted, best->accepted);
         if (order > 0 || (order == 0 && one->length > best->length)) {
             best = one;
         }
@@ -91,7 +91,7 @@ static bool explain(const struct log_position *best,
 {
     int order = paxos_ballot_compare(best->accepted, other->accepted);
     bool has_ballots = best->has_ballot && other->has_ballot;
-    const char *reason = NULL;
+    const char *reason = nullptr;
     if (is_same_backup(best, other) ||
         (has_ballots && order == 0 && best->length == other->length)) {
         reason = "is equally new";
@@ -128,18 +128,19 @@ recover_choose(const struct log_position *all, size_t count, struct error *out_w
 {
     out_why->text[0] = '\0';
     if (!check_clusters(all, count, out_why)) {
-        return NULL;
+        return nullptr;
     }
     // A node can fetch decided slots of a later ballot than the one it has accepted (A8).
     const struct log_position *best = all;
-    for (const struct log_position *next = find_best(all, count, 0); next != NULL;) {
+    for (const struct log_position *next = find_best(all, count, 0); next != nullptr;) {
         best = next;
-        next = best->length < UINT64_MAX ? find_best(all, count, best->length + 1) : NULL;
+        next =
+            best->length < UINT64_MAX ? find_best(all, count, best->length + 1) : nullptr;
     }
     bool has_clusters = true;
     for (const struct log_position *one = all; one < all + count; one++) {
         if (one != best && !explain(best, one, out_why)) {
-            return NULL;
+            return nullptr;
         }
         has_clusters = has_clusters && one->cluster.text[0] != '\0';
     }
@@ -158,10 +159,10 @@ recover_choose(const struct log_position *all, size_t count, struct error *out_w
 
 static bool print_json(const struct log_position *best, const char *why)
 {
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     struct json json = json_open_line(&line);
     json_put_bytes_flat(&json, "newest", view_of_text(best->path));
-    json_put_text(&json, "node", best->is_backup ? NULL : best->node);
+    json_put_text(&json, "node", best->is_backup ? nullptr : best->node);
     json_put_bytes_flat(&json, "reason", view_of(why, strlen(why) - 1));
     return json_print_line(&json);
 }
@@ -189,7 +190,7 @@ int recover_print_newest(const struct cli_arguments *files,
     if (code == CLI_OK) {
         struct error why;
         const struct log_position *best = recover_choose(all, count, &why);
-        if (best == NULL) {
+        if (best == nullptr) {
             *out_error = why;
             code = CLI_CONFLICT;
         } else if (!(is_json ? print_json(best, why.text) : print_text(best, why.text))) {

@@ -122,7 +122,7 @@ static bool parse_ballot(struct cs_view text, struct paxos_ballot *out)
 static struct cs_view find_value(const char *report, const char *name)
 {
     const char *at = strstr(report, name);
-    at = at == NULL || strstr(at + 1, name) != NULL ? "" : at + strlen(name);
+    at = at == nullptr || strstr(at + 1, name) != nullptr ? "" : at + strlen(name);
     return view_of(at, strcspn(at, " \t\r\n"));
 }
 
@@ -133,7 +133,8 @@ static bool parse_text(const char *report, struct log_position *out)
 {
     const char *end = strstr(report, ": revision ");
     const char *choice = strstr(report, REPORT_CHOICE);
-    if (end == NULL || choice == NULL || strstr(choice + 1, REPORT_CHOICE) != NULL) {
+    if (end == nullptr || choice == nullptr ||
+        strstr(choice + 1, REPORT_CHOICE) != nullptr) {
         return false;
     }
     const char *name = end;
@@ -143,7 +144,7 @@ static bool parse_text(const char *report, struct log_position *out)
     text_copy_printable(view_of(name, (size_t)(end - name)), out->node, sizeof out->node);
     text_copy_printable(find_value(report, "\ncluster_id: "), out->cluster.text,
                         sizeof out->cluster.text);
-    out->is_partial = strstr(report, REPORT_DAMAGE) != NULL;
+    out->is_partial = strstr(report, REPORT_DAMAGE) != nullptr;
     return parse_ballot(find_value(report, "\naccepted ballot: "), &out->accepted) &&
            text_parse_u64(find_value(report, "\nlength: "), &out->length) &&
            text_parse_u64(find_value(report, "\ndecided: "), &out->decided);
@@ -163,7 +164,7 @@ static bool parse_json(const char *report, struct log_position *out)
     int is_partial = 0;
     json_t *object = in_json_load(view_of_text(report));
     bool is_whole =
-        json_object_get(object, "choice") != NULL &&
+        json_object_get(object, "choice") != nullptr &&
         json_unpack(object, "{s:s, s?s, s:s, s:I, s:I, s:b}", "node", &node, "cluster_id",
                     &cluster, "accepted", &ballot, "length", &length, "decided", &decided,
                     "partial", &is_partial) == 0 &&
@@ -184,9 +185,9 @@ int recover_read_position(const char *path,
                           struct error *out_error)
 {
     *out_position = (struct log_position){.path = path};
-    struct cs_buffer start = {0};
-    int error =
-        input_read_file(strcmp(path, "-") == 0 ? NULL : path, REPORT_BYTES_MAX, &start);
+    struct cs_buffer start = {};
+    int error = input_read_file(strcmp(path, "-") == 0 ? nullptr : path, REPORT_BYTES_MAX,
+                                &start);
     size_t bytes = start.bytes;
     buffer_append(&start, "", 1);
     const char *text = (const char *)start.data;

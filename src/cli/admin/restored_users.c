@@ -7,7 +7,7 @@
 
 static void print_name(struct cs_view name, FILE *stream)
 {
-    struct cs_buffer shown = {0};
+    struct cs_buffer shown = {};
     escape_append(&shown, name);
     (void)fprintf(stream, "  %.*s\n", (int)shown.bytes, (const char *)shown.data);
     buffer_fini(&shown);
@@ -34,8 +34,8 @@ static uint32_t
 print_tokens(const struct kv *kv, enum restored_suspension suspension, FILE *stream)
 {
     uint32_t count = 0;
-    for (const struct user *user = kv_user_after(kv, view_of(NULL, 0)); user != NULL;
-         user = kv_user_after(kv, user->name)) {
+    for (const struct user *user = kv_user_after(kv, view_of(nullptr, 0));
+         user != nullptr; user = kv_user_after(kv, user->name)) {
         if (is_suspended(user, suspension)) {
             count = print_user(
                 user,
@@ -62,8 +62,8 @@ static uint32_t print_accounts(const struct kv *kv,
         are_suspended            ? "are suspended"
         : kv_auth_is_enabled(kv) ? "work at once"
                                  : "auth is disabled");
-    for (const struct account *account = kv_account_after(kv, view_of(NULL, 0));
-         account != NULL; account = kv_account_after(kv, account->name)) {
+    for (const struct account *account = kv_account_after(kv, view_of(nullptr, 0));
+         account != nullptr; account = kv_account_after(kv, account->name)) {
         if (is_suspended(account->user, suspension) == are_suspended) {
             count = print_user(account->user, heading.text, count, stream);
         }

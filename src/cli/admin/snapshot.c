@@ -68,7 +68,7 @@ static bool check_file(const char *command, const struct cli_arguments *argument
 static uint64_t count_users(struct snapshot_reader *reader)
 {
     uint64_t count = 0;
-    struct state_record record = {0};
+    struct state_record record = {};
     for (uint64_t i = 0;
          reader->head.level >= LEVEL_USERS && i < reader->head.chunk_count; i++) {
         struct cs_view records = snapshot_reader_chunk(reader, i);
@@ -115,7 +115,7 @@ struct summary {
 static void print_json(const struct summary *summary)
 {
     const struct snapshot_report *report = summary->report;
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     struct json json = json_open_line(&line);
     json_put_u64(&json, "revision", report->head.revision);
     json_put_u64(&json, "keys", summary->keys);
@@ -132,7 +132,7 @@ static void print_json(const struct summary *summary)
 static void print_text(const struct summary *summary)
 {
     const struct snapshot_report *report = summary->report;
-    struct error size = {0};
+    struct error size = {};
     if (terminal_is(stdout)) {
         error_add(&size, " (%s)", terminal_bytes(report->head.file_bytes).text);
     }
@@ -161,7 +161,7 @@ static int verify_file(const char *path, bool is_json)
     struct progress_bar progress = progress_bar_of_stderr();
     snapshot_file_show(&file, &progress, "verifying");
     enum wal_status status = snapshot_file_verify(&file, KV_RECORD_NEWEST, &report);
-    snapshot_file_show(&file, NULL, NULL);
+    snapshot_file_show(&file, nullptr, nullptr);
     progress_bar_clear(&progress);
     struct summary summary = {.report = &report,
                               .healed = report.repaired_count + report.bad_spares};
@@ -185,9 +185,9 @@ static int verify_file(const char *path, bool is_json)
 /* The settings' limits decide what fits, so the node that is to serve the file matters. */
 static int verify_etcd_file(const struct given *given, const char *path)
 {
-    struct settings settings = {0};
-    struct error error = {0};
-    struct backup backup = {0};
+    struct settings settings = {};
+    struct error error = {};
+    struct backup backup = {};
     struct progress_bar progress = progress_bar_of_stderr();
     const struct backup_source source = {.path = path,
                                          .settings = &settings,
@@ -200,7 +200,7 @@ static int verify_etcd_file(const struct given *given, const char *path)
     }
     progress_bar_clear(&progress);
     int output = CLI_OK;
-    if (backup.survey != NULL) {
+    if (backup.survey != nullptr) {
         (given->remote.is_json ? etcd_info_print_json
                                : etcd_info_print_text)(backup.survey);
         output = console_flush(CLI_OK);
@@ -217,7 +217,7 @@ static int verify_etcd_file(const struct given *given, const char *path)
 /* The upper bound depends on the backup, so the restore checks it. */
 static bool read_jump(const char *text, struct beginning_order *order)
 {
-    order->has_jump = text != NULL;
+    order->has_jump = text != nullptr;
     if (order->has_jump && !text_parse_u64(view_of_text(text), &order->jump)) {
         char shown[TEXT_SHOWN_BYTES];
         text_show(view_of_text(text), shown);
@@ -260,10 +260,10 @@ static void print_restored(const struct settings *settings, const struct restore
 
 static int restore_file(const struct given *given, const char *path)
 {
-    struct settings settings = {0};
-    struct error error = {0};
-    struct backup backup = {0};
-    struct restored seed = {0};
+    struct settings settings = {};
+    struct error error = {};
+    struct backup backup = {};
+    struct restored seed = {};
     struct progress_bar progress = progress_bar_of_stderr();
     struct beginning_order order = {.word = given->word, .wall_us = clock_wall_us()};
     const struct backup_source source = {.path = path,
@@ -289,9 +289,9 @@ static int restore_file(const struct given *given, const char *path)
                                                                 : RESTORED_NONE,
                              stdout);
     }
-    if (backup.survey != NULL && code == 0) {
+    if (backup.survey != nullptr && code == 0) {
         etcd_info_print_omissions(backup.survey, stdout);
-    } else if (backup.survey != NULL) {
+    } else if (backup.survey != nullptr) {
         etcd_info_print_misfits(backup.survey, stderr);
     }
     if (code != 0) {
@@ -329,34 +329,36 @@ const struct cli_option cli_snapshot_options[] = {
     {"data-dir", "DIR", FIELD(data_dir), .subcommands = RESTORE},
     {"word", "WORD", FIELD(word), .subcommands = RESTORE},
     {"bump-revision", "N", FIELD(jump), .subcommands = RESTORE},
-    {"skip-hash-check", NULL, FIELD(accepts_database), .subcommands = VERIFY | RESTORE},
+    {"skip-hash-check", nullptr, FIELD(accepts_database),
+     .subcommands = VERIFY | RESTORE},
     {"secret", "FILE", FIELD(source.secret), .subcommands = SAVE | VERIFY | RESTORE},
     {"http", "HOST:PORT", FIELD(source.http), .subcommands = RESTORE},
-    {"local", NULL, FIELD(remote.flags[OPTION_CONSISTENCY]), .subcommands = SAVE},
+    {"local", nullptr, FIELD(remote.flags[OPTION_CONSISTENCY]), .subcommands = SAVE},
     {"keep", "N", FIELD(save.keep), .subcommands = SAVE},
     {"keep-days", "N", FIELD(save.keep_days), .subcommands = SAVE},
     {"keep-hours", "N", FIELD(save.keep_hours), .subcommands = SAVE},
-    {"keep-nonempty", NULL, FIELD(save.keeps_nonempty), .subcommands = SAVE},
-    {"leave-space", NULL, FIELD(save.leaves_space), .subcommands = SAVE},
+    {"keep-nonempty", nullptr, FIELD(save.keeps_nonempty), .subcommands = SAVE},
+    {"leave-space", nullptr, FIELD(save.leaves_space), .subcommands = SAVE},
     {"then", "COMMAND", FIELD(save.then), .subcommands = SAVE},
     {"timeout", "TIME", FIELD(remote.values[OPTION_TIMEOUT]), .subcommands = SAVE},
-    {"json", NULL, FIELD(remote.is_json), .subcommands = VERIFY},
+    {"json", nullptr, FIELD(remote.is_json), .subcommands = VERIFY},
     {"token-file", "FILE", FIELD(remote.target.token_file), .subcommands = SAVE},
     {"user", "NAME", FIELD(remote.target.user), .subcommands = SAVE},
     {"ca", "FILE", FIELD(remote.target.ca), .subcommands = SAVE},
     {"cacert", "FILE", FIELD(remote.tls.authority), .subcommands = SAVE},
     {"cert", "FILE", FIELD(remote.tls.certificate), .subcommands = SAVE},
     {"key", "FILE", FIELD(remote.tls.key), .subcommands = SAVE},
-    {"insecure-skip-tls-verify", NULL, FIELD(remote.tls.trusts_any), .subcommands = SAVE},
-    {0},
+    {"insecure-skip-tls-verify", nullptr, FIELD(remote.tls.trusts_any),
+     .subcommands = SAVE},
+    {},
 };
 
 static int run(uint32_t subcommand, int argc, char **argv)
 {
-    struct settings_environment environment = {0};
+    struct settings_environment environment = {};
     struct given given = {.remote = {.command = argv[0]}, .word = ""};
     struct cli_arguments *arguments = &given.remote.arguments;
-    struct cli_option options[OPTIONS_MAX + 1] = {0};
+    struct cli_option options[OPTIONS_MAX + 1] = {};
     size_t count = 0;
     for (const struct cli_option *row = cli_snapshot_options; cli_is_row(row); row++) {
         if ((row->subcommands & subcommand) != 0) {
@@ -364,7 +366,7 @@ static int run(uint32_t subcommand, int argc, char **argv)
         }
     }
     settings_source_from_environment(&environment, &given.source);
-    int code = cli_parse(argc, argv, options, &given, NULL, arguments);
+    int code = cli_parse(argc, argv, options, &given, nullptr, arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -384,12 +386,12 @@ static int run(uint32_t subcommand, int argc, char **argv)
     if (!backup_check_wrapping(path, &error)) {
         return console_fail("snapshot", CLI_DAMAGED, &error);
     }
-    if (given.remote.target.config != NULL) {
+    if (given.remote.target.config != nullptr) {
         given.source.file = given.remote.target.config;
     }
     given.source.has_etcd_data = backup_is_etcd(path);
     // Nothing listens, so no host name is needed.
-    given.source.is_any_node = given.source.node != NULL || subcommand == VERIFY;
+    given.source.is_any_node = given.source.node != nullptr || subcommand == VERIFY;
     given.source.is_offline = true;
     if (subcommand == RESTORE) {
         return restore_file(&given, path);

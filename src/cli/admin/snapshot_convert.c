@@ -79,7 +79,7 @@ static int write_file(struct snapshot_reader *reader, const char *target)
     struct conversion conversion = {.etcd.write = write_bytes,
                                     .progress = progress_bar_of_stderr()};
     struct etcd_output *etcd = &conversion.etcd;
-    struct error error = {0};
+    struct error error = {};
     int code = CLI_IO_ERROR;
     etcd->progress = &conversion.progress;
     if (output_open_backup(&conversion.output, target, &error)) {

@@ -14,7 +14,7 @@ enum { LEASE_ID_BYTES = 17 };
 
 static void print_excerpt(const struct excerpt *excerpt, FILE *stream)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     escape_append(&text, excerpt_view(excerpt));
     (void)fprintf(stream, "%.*s%s", (int)text.bytes, (const char *)text.data,
                   excerpt->bytes > SURVEY_EXCERPT_BYTES ? "..." : "");
@@ -149,7 +149,7 @@ put_names(struct json *json, const char *name, const struct survey_names *names)
     json_put_u64(json, "count", names->count);
     json_open_array(json, "names");
     for (uint64_t i = 0; i < smaller(names->count, SURVEY_NAMES_MAX); i++) {
-        json_put_string(json, NULL, excerpt_view(&names->listed[i]));
+        json_put_string(json, nullptr, excerpt_view(&names->listed[i]));
     }
     json_close_array(json);
     json_close_object(json);
@@ -163,7 +163,7 @@ static void put_misfit(struct json *json, const struct misfit *misfit)
         [MISFIT_REVISION] = "revision", [MISFIT_USER] = "user",
         [MISFIT_ROLE] = "role",
     };
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     json_put_text(json, "kind", KINDS[misfit->kind]);
     if (misfit->verdict != AUTH_OK) {
         json_put_text(json, "reason", auth_verdict_text(misfit->verdict));
@@ -185,11 +185,11 @@ static void put_misfit(struct json *json, const struct misfit *misfit)
 
 void etcd_info_print_json(const struct survey *survey)
 {
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     struct json json = json_open_line(&line);
     json_put_text(&json, "format", "etcd");
     json_put_text(&json, "storage_version",
-                  survey->storage_version[0] != '\0' ? survey->storage_version : NULL);
+                  survey->storage_version[0] != '\0' ? survey->storage_version : nullptr);
     json_put_text(&json, "written_by", survey->is_native ? "consens" : "etcd");
     json_put_bool(&json, "has_hash", survey->has_hash);
     json_put_u64(&json, "revision", survey->revision);

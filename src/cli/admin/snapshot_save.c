@@ -97,12 +97,12 @@ static int check_preparation(const struct save *save, const struct consens_answe
 /* Chooses the first endpoint of the mask that serves a linearizable read. Any key will do. */
 static int choose_confirmed(struct save *save, uint32_t mask)
 {
-    if (save->url != NULL) {
+    if (save->url != nullptr) {
         save->index = (uint32_t)__builtin_ctz(mask);
         return CLI_OK;
     }
     consens_client_t *client = target_connect(&save->target, mask);
-    if (client == NULL) {
+    if (client == nullptr) {
         return CLI_USAGE;
     }
     uint64_t skips = (uint64_t)__builtin_popcount(mask) - 1;
@@ -133,7 +133,7 @@ static int choose_confirmed(struct save *save, uint32_t mask)
 static uint64_t fetch_revision(struct save *save, uint32_t index, bool *is_denied)
 {
     consens_client_t *client = target_connect(&save->target, 1u << index);
-    if (client == NULL) {
+    if (client == nullptr) {
         return 0;
     }
     consens_future_t *future =
@@ -159,14 +159,14 @@ static int select_url(const struct save *save, uint32_t index)
 static uint64_t
 fetch_url_revision(const struct save *save, uint32_t index, bool *is_denied)
 {
-    json_t *reply = NULL;
+    json_t *reply = nullptr;
     const char *revision = "0";
     int code = select_url(save, index);
     code = code == CLI_OK
                ? etcd_url_call(save->url, "/v3/maintenance/status", "{}", &reply)
                : code;
     (void)json_unpack(reply, "{s{ss}}", "header", "revision", &revision);
-    uint64_t number = strtoull(revision, NULL, 10);
+    uint64_t number = strtoull(revision, nullptr, 10);
     *is_denied = *is_denied || code == CLI_DENIED;
     json_decref(reply);
     return number;
@@ -179,8 +179,9 @@ static int choose_newest(struct save *save, uint32_t mask)
     save->revision = 0;
     for (uint32_t i = 0; i < save->target.endpoints.count; i++) {
         uint64_t revision = (mask >> i & 1u) == 0 ? 0
-                            : save->url != NULL ? fetch_url_revision(save, i, &is_denied)
-                                                : fetch_revision(save, i, &is_denied);
+                            : save->url != nullptr
+                                ? fetch_url_revision(save, i, &is_denied)
+                                : fetch_revision(save, i, &is_denied);
         if (revision > save->revision) {
             save->revision = revision;
             save->index = i;
@@ -200,7 +201,7 @@ static int choose_newest(struct save *save, uint32_t mask)
 
 static consens_future_t *request_first_part(const struct save *save)
 {
-    struct consens_request *request = remote_request(OP_SNAPSHOT, NULL);
+    struct consens_request *request = remote_request(OP_SNAPSHOT, nullptr);
     request->base.min_revision = save->revision;
     request->base.consistency =
         save->remote.flags[OPTION_CONSISTENCY] ? CONSENS_LOCAL : CONSENS_LINEARIZABLE;
@@ -209,7 +210,7 @@ static consens_future_t *request_first_part(const struct save *save)
 
 static consens_future_t *request_next_part(const struct save *save)
 {
-    struct consens_request *request = remote_request(OP_SNAPSHOT, NULL);
+    struct consens_request *request = remote_request(OP_SNAPSHOT, nullptr);
     request->base.snapshot_slot = save->head.slot;
     request->base.offset = save->output.bytes;
     return remote_send_timed(save->client, request, save->part_ms);
@@ -300,7 +301,7 @@ static uint64_t prune_for(const struct save *save, uint64_t bytes)
         uint64_t deadline_ms = clock_now_ms() + (has_room ? FREEING_MS_MAX : 0);
         while ((free_bytes = find_free_bytes(save)) < bytes &&
                clock_now_ms() < deadline_ms) {
-            (void)poll(NULL, 0, 10); // no event reports free space
+            (void)poll(nullptr, 0, 10); // no event reports free space
         }
     }
     return free_bytes;
@@ -352,7 +353,7 @@ static int download(struct save *save)
     struct target direct = save->target;
     direct.endpoints.items[save->index].transport = nullptr;
     save->client = target_connect(&direct, 1u << save->index);
-    if (save->client == NULL) {
+    if (save->client == nullptr) {
         return CLI_NOT_APPLIED;
     }
     consens_future_t *future = await_snapshot(save);
@@ -433,7 +434,7 @@ static int download_url(struct save *save)
     const char *path = save->remote.flags[OPTION_CONSISTENCY]
                            ? "/-/snapshot?consistency=local"
                            : "/-/snapshot";
-    save->head = (struct snapshot_head){0};
+    save->head = (struct snapshot_head){};
     save->revision = 0;
     save->part_code = CLI_OK;
     save->give_up_ms = clock_now_ms() + CREATE_MS_MAX;
@@ -472,7 +473,7 @@ static int verify(const struct save *save)
 
 static int try_node(struct save *save)
 {
-    int code = save->url != NULL || save->tunnels[save->index][0] != '\0'
+    int code = save->url != nullptr || save->tunnels[save->index][0] != '\0'
                    ? download_url(save)
                    : download(save);
     consens_client_destroy(&save->client);
@@ -525,10 +526,11 @@ static void print_result(const struct save *save)
 static bool run_then(const char *command, const char *path, struct error *out_error)
 {
     char variable[sizeof "CONSENS_BACKUP=" + OUTPUT_PATH_BYTES];
-    char *const argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, alloc_text(command), NULL};
+    char *const argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, alloc_text(command),
+                          nullptr};
     struct child child = {.command = "snapshot",
                           .argv = argv,
-                          .variables = (const char *[]){variable, NULL},
+                          .variables = (const char *[]){variable, nullptr},
                           .input = -1};
     struct child_job job;
     (void)snprintf(variable, sizeof variable, "CONSENS_BACKUP=%s", path);
@@ -553,32 +555,32 @@ static bool run_then(const char *command, const char *path, struct error *out_er
 static int publish(struct save *save, struct series *series)
 {
     struct error error;
-    if (series != NULL ? !series_commit(series, &save->output, &error)
-                       : !series_replace(&save->output, save->head.revision, &error)) {
+    if (series != nullptr ? !series_commit(series, &save->output, &error)
+                          : !series_replace(&save->output, save->head.revision, &error)) {
         return fail_output(&error);
     }
     print_result(save);
     output_close(&save->output);
-    if (series != NULL) {
+    if (series != nullptr) {
         (void)printf("saved %s\n", series->path);
         series_check_dates(series->directory, save->head.cluster_id);
     }
     const char *then = save->options.then;
     bool is_done =
-        (then == NULL || run_then(then, save->output.path, &error)) &&
-        (series == NULL || series_rotate(series, save->head.cluster_id, &error));
+        (then == nullptr || run_then(then, save->output.path, &error)) &&
+        (series == nullptr || series_rotate(series, save->head.cluster_id, &error));
     return is_done ? CLI_OK : fail_output(&error);
 }
 
 static int save_to(struct save *save, const char *path)
 {
     struct error error;
-    struct series *series = save->series.directory != NULL ? &save->series : NULL;
-    if ((series != NULL && !series_open(series, &error)) ||
-        !output_open_backup(&save->output, series != NULL ? series->path : path,
+    struct series *series = save->series.directory != nullptr ? &save->series : nullptr;
+    if ((series != nullptr && !series_open(series, &error)) ||
+        !output_open_backup(&save->output, series != nullptr ? series->path : path,
                             &error)) {
         struct statvfs disk;
-        bool is_full = series != NULL && fstatvfs(series->handle, &disk) == 0 &&
+        bool is_full = series != nullptr && fstatvfs(series->handle, &disk) == 0 &&
                        disk.f_blocks > 0 && disk.f_bavail * disk.f_frsize < MIB;
         error_add(&error, "%s",
                   is_full ? ". Free a few MB there, so that a run can begin and make room"
@@ -586,7 +588,7 @@ static int save_to(struct save *save, const char *path)
         return fail_output(&error);
     }
     const char *then = save->options.then;
-    if (then != NULL && (then[0] == '\0' || save->output.stream >= 0)) {
+    if (then != nullptr && (then[0] == '\0' || save->output.stream >= 0)) {
         log_message(
             "consens snapshot: --then needs a command, and a regular file as the target");
         return CLI_USAGE;
@@ -607,11 +609,11 @@ static int save_to(struct save *save, const char *path)
 static bool read_series(struct save *save)
 {
     const struct save_options *options = &save->options;
-    if (options->keep_hours != NULL && options->keep_days == NULL) {
+    if (options->keep_hours != nullptr && options->keep_days == nullptr) {
         log_message("consens snapshot: --keep-hours needs --keep-days N");
         return false;
     }
-    if (options->keep == NULL && options->keep_days == NULL) {
+    if (options->keep == nullptr && options->keep_days == nullptr) {
         if (options->keeps_nonempty) {
             log_message(
                 "consens snapshot: --keep-nonempty needs --keep N or --keep-days N");

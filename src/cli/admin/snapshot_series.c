@@ -47,7 +47,7 @@ static int choose_name(struct series *series)
 {
     for (int i = 0; i < NAME_TRIES; i++) {
         time_t now_s = (time_t)(clock_wall_us() / 1000000);
-        struct tm fields = {0};
+        struct tm fields = {};
         struct stat status;
         char name[NAME_BYTES];
         (void)gmtime_r(&now_s, &fields);
@@ -59,7 +59,7 @@ static int choose_name(struct series *series)
         if (lstat(series->path, &status) != 0) {
             return errno == ENOENT ? 0 : errno;
         }
-        (void)poll(NULL, 0, NAME_PAUSE_MS);
+        (void)poll(nullptr, 0, NAME_PAUSE_MS);
     }
     return EEXIST;
 }
@@ -86,13 +86,13 @@ static void remove_if_abandoned(const struct series *series, const char *name)
 
 bool series_open(struct series *series, struct error *out_error)
 {
-    struct dirent **entries = NULL;
+    struct dirent **entries = nullptr;
     series->handle = open(series->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     // Two runs must not delete each other's backup, nor count on the same free space. Some network
     // file systems have no such lock.
     (void)flock(series->handle, LOCK_EX);
     // It fails if open() did.
-    int count = scandir(series->directory, &entries, NULL, alphasort);
+    int count = scandir(series->directory, &entries, nullptr, alphasort);
     if (count < 0) {
         return fail(series, errno, out_error);
     }
@@ -150,9 +150,9 @@ bool series_replace(struct output *output, uint64_t revision, struct error *out_
 /* A name is chosen after the download, so the content is never from a later second. */
 static uint64_t time_of(const char *name)
 {
-    struct tm fields = {0};
-    return strptime(name, FORMAT, &fields) != NULL ? (uint64_t)timegm(&fields)
-                                                   : UINT64_MAX;
+    struct tm fields = {};
+    return strptime(name, FORMAT, &fields) != nullptr ? (uint64_t)timegm(&fields)
+                                                      : UINT64_MAX;
 }
 
 static int newest_first(const struct dirent **left, const struct dirent **right)
@@ -163,8 +163,8 @@ static int newest_first(const struct dirent **left, const struct dirent **right)
 /* Reads the count from the totals in the first record, so that the backup need not be scanned. */
 uint64_t series_count_keys(struct snapshot_reader *reader)
 {
-    struct state_record record = {0};
-    uint64_t totals[KV_TOTALS] = {0};
+    struct state_record record = {};
+    uint64_t totals[KV_TOTALS] = {};
     struct cs_view records = snapshot_reader_chunk(reader, 0);
     if (state_record_take(&records, &record) && record.type == KV_RECORD_TOTALS) {
         (void)kv_record_take_words(record.fields, totals, KV_TOTALS);
@@ -181,7 +181,7 @@ enum contents { NO_KEYS, EXPIRING_KEYS, LASTING_KEYS };
  */
 static enum contents find_contents(struct snapshot_reader *reader)
 {
-    struct state_record record = {0};
+    struct state_record record = {};
     for (uint64_t i = 0; i < reader->head.chunk_count; i++) {
         struct cs_view records = snapshot_reader_chunk(reader, i);
         while (state_record_take(&records, &record)) {
@@ -256,7 +256,7 @@ static bool list_backups(struct rotation *rotation, struct error *out_error)
 {
     const struct series *series = rotation->series;
     const char *new_name = strrchr(series->path, '/') + 1;
-    struct dirent **entries = NULL;
+    struct dirent **entries = nullptr;
     int count = scandir(series->directory, &entries, is_backup, newest_first);
     if (count < 0) {
         return fail(series, errno, out_error);
@@ -264,7 +264,7 @@ static bool list_backups(struct rotation *rotation, struct error *out_error)
     bool lists_later = rotation->new_count > 0 && series->keep_days == 0;
     rotation->backups = alloc_zeroed((size_t)count + 1, sizeof *rotation->backups);
     rotation->now_s = time_of(new_name);
-    (void)read_backup(rotation, new_name, &(struct old_backup){0});
+    (void)read_backup(rotation, new_name, &(struct old_backup){});
     for (int i = 0; i < count; i++) {
         int order = strcmp(entries[i]->d_name, new_name);
         if ((order < 0 || (order > 0 && lists_later)) &&
@@ -396,7 +396,7 @@ static bool rotate(struct rotation *rotation, struct error *out_error)
 bool series_prune(const struct series *series, struct paxos_id cluster_id, uint64_t bytes)
 {
     struct rotation rotation = {series, cluster_id, .missing_bytes = bytes};
-    (void)rotate(&rotation, &(struct error){0});
+    (void)rotate(&rotation, &(struct error){});
     (void)syncfs(series->handle); // btrfs frees the space only with its next commit
     return rotation.missing_bytes == 0;
 }
@@ -423,7 +423,7 @@ void series_check_dates(const char *directory, struct paxos_id cluster_id)
     const struct series unnamed = {.directory = directory, .path = "/"}; // lists them all
     // It needs only the headers.
     struct rotation all = {&unnamed, cluster_id, .new_count = 1, .best = LASTING_KEYS};
-    (void)list_backups(&all, &(struct error){0});
+    (void)list_backups(&all, &(struct error){});
     for (size_t i = 1; i < all.count; i++) {
         if (all.backups[i].revision > all.backups[i - 1].revision) {
             log_message("consens: warning: %s/%s has a later date than %s, but a lower "
@@ -463,14 +463,14 @@ bool series_find(const char *directory,
                  struct series_backup *out_backup,
                  struct error *out_error)
 {
-    struct dirent **entries = NULL;
+    struct dirent **entries = nullptr;
     int count = scandir(directory, &entries, is_backup, newest_first);
     if (count < 0) {
         return error_set(out_error, "%.600s cannot be read: %s%s", directory,
                          files_strerror(errno).text, errno == EACCES ? "; try sudo" : "");
     }
     bool is_found = false;
-    struct error foreign = {0};
+    struct error foreign = {};
     const uint64_t oldest_s = count > 0 ? time_of(entries[count - 1]->d_name) : 0;
     for (int i = 0; i < count; i++) {
         if (!is_found && time_of(entries[i]->d_name) < time_s) {

@@ -23,12 +23,12 @@
 #include <string.h>
 
 const struct cli_option cli_status_options[] = {
-    {"all", NULL, CLI_FIELD(struct remote, shows_all),
+    {"all", nullptr, CLI_FIELD(struct remote, shows_all),
      .help = "on a terminal, show all warnings and fields"},
     {"node", "NAME", CLI_FIELD(struct remote, node),
      .help = "show the status of this member"},
     ETCD_URL_OPTIONS,
-    {0},
+    {},
 };
 
 #define DUMP_FLAGS (JSON_COMPACT | JSON_ENSURE_ASCII | JSON_REAL_PRECISION(15))
@@ -60,7 +60,7 @@ static void put_scalar(struct layout layout, const json_t *value)
 {
     struct cs_buffer text = {};
     if (json_is_string(value) && !layout.is_ascii) {
-        json_put_string(&(struct json){.out = &text}, NULL, in_json_view(value));
+        json_put_string(&(struct json){.out = &text}, nullptr, in_json_view(value));
     } else {
         char *dumped = json_dumps(value, DUMP_FLAGS | JSON_ENCODE_ANY);
         text_append(&text, dumped);
@@ -76,10 +76,11 @@ static void put_scalar(struct layout layout, const json_t *value)
 static void put_parts(struct layout layout, json_t *whole)
 {
     void *at = json_object_iter(whole);
-    for (size_t i = 0; at != NULL || i < json_array_size(whole); i++) {
-        json_t *part = at != NULL ? json_object_iter_value(at) : json_array_get(whole, i);
+    for (size_t i = 0; at != nullptr || i < json_array_size(whole); i++) {
+        json_t *part =
+            at != nullptr ? json_object_iter_value(at) : json_array_get(whole, i);
         text_append(layout.out, i > 0 ? ", " : "");
-        if (at != NULL) {
+        if (at != nullptr) {
             escape_append(layout.out, view_of_text(json_object_iter_key(at)));
             text_append(layout.out, " ");
             at = json_object_iter_next(whole, at);
@@ -118,8 +119,8 @@ static void put_value(struct layout layout, json_t *value, int indent)
  */
 static void print_status(json_t *status, bool is_ascii)
 {
-    struct cs_buffer lines = {0};
-    for (void *at = json_object_iter(status); at != NULL;
+    struct cs_buffer lines = {};
+    for (void *at = json_object_iter(status); at != nullptr;
          at = json_object_iter_next(status, at)) {
         escape_append(&lines, view_of_text(json_object_iter_key(at)));
         text_append(&lines, ": ");
@@ -195,16 +196,16 @@ static enum tone tone_of(const json_t *status)
 /* NULL: the node refuses the request, or has stopped responding. */
 static json_t *fetch_members(struct source source)
 {
-    json_t *members = NULL;
-    if (source.url != NULL) {
-        json_t *page = NULL;
-        (void)etcd_url_call(source.url, "/-/members", NULL, &page);
+    json_t *members = nullptr;
+    if (source.url != nullptr) {
+        json_t *page = nullptr;
+        (void)etcd_url_call(source.url, "/-/members", nullptr, &page);
         members = json_incref(json_object_get(page, "members"));
         json_decref(page);
         return members;
     }
     consens_future_t *future = remote_send_timed(
-        source.client, remote_request(OP_MEMBERS, NULL), TABLE_TIMEOUT_MS);
+        source.client, remote_request(OP_MEMBERS, nullptr), TABLE_TIMEOUT_MS);
     const struct consens_answer *answer = consens_future_get(future);
     if (answer->code == CONSENS_OK) {
         members = member_rows_read(view_of(answer->value, answer->value_bytes));
@@ -248,10 +249,10 @@ static void print_reach(const json_t *status)
     const long long oldest =
         json_integer_value(json_object_get(history, "oldest_revision"));
     uint64_t time_s = 0;
-    if (history != NULL &&
+    if (history != nullptr &&
         oldest >= json_integer_value(json_object_get(status, "revision"))) {
         (void)puts("History here: no earlier revision");
-    } else if (history != NULL) {
+    } else if (history != nullptr) {
         const bool has_time = timestamp_parse(
             in_json_view(json_object_get(status, "history_since")), &time_s);
         terminal_say(stdout, "History here: back to revision %lld%s%s\n",
@@ -299,7 +300,7 @@ static void print_footer(const json_t *status, size_t hidden_warnings)
     const json_t *revision = json_object_get(status, "revision");
     const json_t *keys = json_object_get(status, "keys");
     const json_t *bytes = json_object_get(status, "bytes");
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     text_append(&line, "Node ");
     escape_append(&line, in_json_view(json_object_get(status, "node")));
     text_append(&line, ", release ");
@@ -384,7 +385,7 @@ static int print(const struct remote *remote,
 {
     json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
     int code = CLI_OK;
-    if (remote->node != NULL && !is_from_named(remote, status)) {
+    if (remote->node != nullptr && !is_from_named(remote, status)) {
         code = CLI_NOT_APPLIED;
     } else if (remote->is_json) {
         remote_print_line(remote, answer);
@@ -394,7 +395,7 @@ static int print(const struct remote *remote,
     } else if (terminal_is(stdout)) {
         print_overview(remote, source, status);
     } else {
-        print_status(status, source.url != NULL);
+        print_status(status, source.url != nullptr);
     }
     json_decref(status);
     return console_flush(code);
@@ -404,7 +405,7 @@ static int print(const struct remote *remote,
 static int check_one_cluster(consens_client_t *client, uint32_t timeout_ms)
 {
     consens_future_t *future =
-        remote_send_timed(client, remote_request(OP_ENDPOINTS, NULL), timeout_ms);
+        remote_send_timed(client, remote_request(OP_ENDPOINTS, nullptr), timeout_ms);
     const struct consens_answer *answer = consens_future_get(future);
     const bool is_one = answer->code != CONSENS_TWO_CLUSTERS;
     if (!is_one) {
@@ -417,10 +418,10 @@ static int check_one_cluster(consens_client_t *client, uint32_t timeout_ms)
 /* A terminal's table is requested with the same client, so that it is from the same node. */
 static int show_native(const struct remote *remote, uint32_t timeout_ms)
 {
-    consens_client_t *client = NULL;
+    consens_client_t *client = nullptr;
     consens_request_t *request = consens_request_status();
     int code = !remote_set_options(remote, request) ? CLI_USAGE
-               : remote->node != NULL               ? named_node_connect(remote, &client)
+               : remote->node != nullptr            ? named_node_connect(remote, &client)
                                                     : remote_connect(remote, &client);
     if (code == CLI_OK) {
         consens_request_set_timeout(request, timeout_ms);
@@ -441,9 +442,9 @@ static int show_native(const struct remote *remote, uint32_t timeout_ms)
 static int turn_to_named(const struct remote *remote, struct etcd_url *url, json_t **page)
 {
     json_t *first = *page;
-    *page = NULL;
+    *page = nullptr;
     int code = etcd_url_aim(url, remote->node);
-    code = code == CLI_OK ? etcd_url_call(url, "/-/status", NULL, page) : code;
+    code = code == CLI_OK ? etcd_url_call(url, "/-/status", nullptr, page) : code;
     if (code == CLI_OK && !json_equal(json_object_get(first, "cluster_id"),
                                       json_object_get(*page, "cluster_id"))) {
         log_message(
@@ -458,10 +459,10 @@ static int turn_to_named(const struct remote *remote, struct etcd_url *url, json
 
 static int show_url(const struct remote *remote, struct etcd_url *url)
 {
-    json_t *page = NULL;
+    json_t *page = nullptr;
     etcd_url_use_password(url);
-    int code = etcd_url_call(url, "/-/status", NULL, &page);
-    if (code == CLI_OK && remote->node != NULL &&
+    int code = etcd_url_call(url, "/-/status", nullptr, &page);
+    if (code == CLI_OK && remote->node != nullptr &&
         !view_is_text(in_json_view(json_object_get(page, "node")), remote->node)) {
         code = turn_to_named(remote, url, &page);
     }

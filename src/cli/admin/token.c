@@ -46,18 +46,18 @@ static void put_right(struct cs_buffer *rights, const char *word)
 static bool put_grants(const json_t *user, const char *word, struct cs_buffer *rights)
 {
     const json_t *prefixes = json_object_get(user, word);
-    bool is_valid = prefixes == NULL || json_is_array(prefixes);
+    bool is_valid = prefixes == nullptr || json_is_array(prefixes);
     for (size_t i = 0; is_valid && i < json_array_size(prefixes); i++) {
         const json_t *prefix = json_array_get(prefixes, i);
         const json_t *digits = json_object_get(prefix, "base64");
-        struct cs_buffer bytes = {0};
+        struct cs_buffer bytes = {};
         is_valid =
             json_is_string(prefix) ||
             (json_is_string(digits) && json_decode_base64(in_json_view(digits), &bytes));
         put_right(rights, word);
         text_append(rights, " \"");
         escape_append(rights,
-                      digits != NULL ? view_of_buffer(&bytes) : in_json_view(prefix));
+                      digits != nullptr ? view_of_buffer(&bytes) : in_json_view(prefix));
         text_append(rights, "\"");
         buffer_fini(&bytes);
     }
@@ -87,7 +87,7 @@ static bool put_rights(const json_t *user, struct cs_buffer *rights)
                     put_grants(user, "roles", rights);
     for (size_t i = 0; i < sizeof FLAGS / sizeof *FLAGS; i++) {
         const json_t *flag = json_object_get(user, FLAGS[i]);
-        is_valid = is_valid && (flag == NULL || json_is_boolean(flag));
+        is_valid = is_valid && (flag == nullptr || json_is_boolean(flag));
         if (json_is_true(flag)) {
             put_right(rights, FLAGS[i]);
         }
@@ -103,7 +103,7 @@ static void put_time(const json_t *user, const char *word, struct table *table)
     uint64_t time_s = 0;
     if (!read_time(user, word, &time_s)) {
         text_append(&table->rows, "-\t");
-    } else if (table->heading == NULL) {
+    } else if (table->heading == nullptr) {
         text_format(&table->rows, "%s\t", timestamp_format(time_s, 0).text);
     } else if (time_s > now_s) {
         text_format(&table->rows, "in %s\t",
@@ -120,7 +120,7 @@ static void put_size(const json_t *user, const char *word, struct table *table)
     const uint64_t bytes = (uint64_t)json_integer_value(number);
     if (!json_is_integer(number)) {
         text_append(&table->rows, "-");
-    } else if (table->heading == NULL) {
+    } else if (table->heading == nullptr) {
         text_append_u64(&table->rows, bytes);
     } else {
         text_append(&table->rows, terminal_bytes(bytes).text);
@@ -146,8 +146,8 @@ static bool put_user(const json_t *user, bool is_long, struct table *table)
 {
     struct cs_buffer *out = &table->rows;
     const json_t *name = json_object_get(user, "name");
-    const bool has_tabs = table->heading != NULL || is_long;
-    struct cs_buffer rights = {0};
+    const bool has_tabs = table->heading != nullptr || is_long;
+    struct cs_buffer rights = {};
     size_t start = out->bytes;
     bool is_valid =
         json_is_object(user) && in_json_is_text(name) && put_rights(user, &rights);
@@ -204,9 +204,9 @@ print_token(const struct remote *remote, const char *name, const struct token *t
         (void)puts(text);
         return;
     }
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     struct json json = json_open_line(&line);
-    if (name != NULL) {
+    if (name != nullptr) {
         json_put_text(&json, "name", name);
     }
     json_put_text(&json, "token", text);
@@ -232,7 +232,7 @@ static bool read_terms(const struct token_rights *rights, struct user *out_user)
 {
     static const struct value_rule TTL = {VALUE_DURATION, 1, USER_TTL_MS_MAX, 0};
     static const struct value_rule QUOTA = {VALUE_BYTES, 0, INT64_MAX, 0};
-    const bool is_endless = rights->ttl != NULL && strcmp(rights->ttl, "never") == 0;
+    const bool is_endless = rights->ttl != nullptr && strcmp(rights->ttl, "never") == 0;
     if (rights->read.count + rights->write.count > LIMIT_USER_GRANTS) {
         log_message(
             "consens token: a token has at most %d prefixes; use shorter ones that "
@@ -247,9 +247,9 @@ static bool read_terms(const struct token_rights *rights, struct user *out_user)
         .may_delegate = rights->may_delegate && !rights->ends_delegate,
         .replaces = rights->replaces,
         .given = (has_rights(rights) ? USER_RIGHTS : 0) |
-                 (rights->ttl != NULL ? USER_TTL : 0) |
+                 (rights->ttl != nullptr ? USER_TTL : 0) |
                  (rights->may_delegate || rights->ends_delegate ? USER_DELEGATE : 0) |
-                 (rights->quota != NULL ? USER_QUOTA : 0)};
+                 (rights->quota != nullptr ? USER_QUOTA : 0)};
     add_grants(out_user, &rights->read, false);
     add_grants(out_user, &rights->write, true);
     return (is_endless ||
@@ -260,7 +260,7 @@ static bool read_terms(const struct token_rights *rights, struct user *out_user)
 
 static consens_request_t *request_add(struct user user, const struct token *token)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     user.digests = token_digests_of(token);
     user_pack(&value, &user);
     consens_request_t *request = request_of(OP_TOKEN_ADD, user.name.data, user.name.bytes,
@@ -272,7 +272,7 @@ static consens_request_t *request_add(struct user user, const struct token *toke
 
 static int set(const struct remote *remote, const struct user *change)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     if (change->given == 0) {
         log_message("consens token set: give the new rights, --ttl, --delegate, "
                     "--no-delegate or --quota");
@@ -287,10 +287,10 @@ static int set(const struct remote *remote, const struct user *change)
 
 static int add(const struct remote *remote, const char *name, const struct user *user)
 {
-    const uint8_t unknown[CURVE_KEY_BYTES] = {0};
+    const uint8_t unknown[CURVE_KEY_BYTES] = {};
     struct token token = token_generate(unknown);
-    consens_client_t *client = NULL;
-    consens_future_t *future = NULL;
+    consens_client_t *client = nullptr;
+    consens_future_t *future = nullptr;
     int code = remote_call(remote, request_add(*user, &token), &client, &future);
     code = code == CLI_OK ? remote_check(remote, consens_future_get(future)) : code;
     consens_future_destroy(&future);
@@ -320,27 +320,27 @@ static int add(const struct remote *remote, const char *name, const struct user 
 /* Reads no settings: only an explicit --ca supplies the server key. */
 static int print_new(const struct remote *remote)
 {
-    const uint8_t unknown[CURVE_KEY_BYTES] = {0};
+    const uint8_t unknown[CURVE_KEY_BYTES] = {};
     struct token token = token_generate(unknown);
     char text[TOKEN_TEXT_BYTES];
     struct client_credential credential;
-    struct error error = {0};
+    struct error error = {};
     token_format(&token, text);
     if (!credential_from_token(text, remote->target.ca, &credential, &error)) {
         return console_fail("token new", CLI_USAGE, &error);
     }
     memcpy(token.server_key, credential.keys[0].server_key, CURVE_KEY_BYTES);
-    print_token(remote, NULL, &token);
+    print_token(remote, nullptr, &token);
     return console_flush(CLI_OK);
 }
 
 /* False: an error was printed. */
 static bool read_declared(const char *path, struct token *out_token)
 {
-    struct cs_buffer text = {0};
-    struct error reason = {0};
+    struct cs_buffer text = {};
+    struct error reason = {};
     bool is_stdin = strcmp(path, "-") == 0;
-    int error = input_read_file(is_stdin ? NULL : path, TOKEN_FILE_BYTES_MAX, &text);
+    int error = input_read_file(is_stdin ? nullptr : path, TOKEN_FILE_BYTES_MAX, &text);
     bool is_read =
         error == 0 && token_parse_declared(view_of_buffer(&text), out_token, &reason);
     buffer_fini(&text);
@@ -417,22 +417,22 @@ static const char *find_bad_option(enum subcommand subcommand,
     const struct token_rights *rights = &remote->rights;
     if (subcommand != ADD && subcommand != SET &&
         (has_rights(rights) || rights->may_delegate || rights->ends_delegate ||
-         rights->ttl != NULL || rights->quota != NULL)) {
+         rights->ttl != nullptr || rights->quota != nullptr)) {
         return "only \"token add\" and \"token set\" take rights, --ttl and --quota";
     }
     if (subcommand != ADD &&
-        (rights->from != NULL || rights->replaces || rights->is_https_only)) {
+        (rights->from != nullptr || rights->replaces || rights->is_https_only)) {
         return "only \"token add\" takes --from and --replace, and --https-only";
     }
-    if (rights->replaces && rights->from == NULL) {
+    if (rights->replaces && rights->from == nullptr) {
         return "--replace needs --from FILE, with a token of \"consens token new\"";
     }
-    return subcommand != LS && remote->shows_all ? "only \"token ls\" takes -l" : NULL;
+    return subcommand != LS && remote->shows_all ? "only \"token ls\" takes -l" : nullptr;
 }
 
 static bool check_names(const char *command, const struct cli_arguments *names)
 {
-    struct error error = {0};
+    struct error error = {};
     for (int i = 0; i < names->count; i++) {
         if (!user_check_name(view_of_text(names->values[i]), &error)) {
             log_message("consens %s: %s", command, error.text);
@@ -450,7 +450,7 @@ static bool check_arguments(enum subcommand subcommand,
     const char *bad_option = find_bad_option(subcommand, remote);
     char command[32];
     (void)snprintf(command, sizeof command, "token %s", NAMES[subcommand]);
-    if (bad_option != NULL) {
+    if (bad_option != nullptr) {
         log_message("consens %s: %s", command, bad_option);
         return false;
     }
@@ -496,7 +496,7 @@ int cli_run_token(struct remote *remote)
         return CLI_USAGE;
     }
     bool prints_token = subcommand == NEW || subcommand == ROOT ||
-                        (subcommand == ADD && remote->rights.from == NULL);
+                        (subcommand == ADD && remote->rights.from == nullptr);
     if (prints_token && !output_make_private(STDOUT_FILENO)) {
         log_message("consens token: stdout is a file that other users can read, and its "
                     "mode cannot be changed, so no token was made. Run \"chmod 600\" on "
@@ -512,7 +512,7 @@ int cli_run_token(struct remote *remote)
         return print_root(remote);
     }
     if (subcommand == LS) {
-        return remote_run(remote, remote_request(OP_TOKENS, NULL), print_users,
+        return remote_run(remote, remote_request(OP_TOKENS, nullptr), print_users,
                           print_json);
     }
     if (subcommand == CONFIRM) {
@@ -523,7 +523,7 @@ int cli_run_token(struct remote *remote)
     if (subcommand == SET) {
         return set(remote, &user);
     }
-    if (remote->rights.from != NULL) {
+    if (remote->rights.from != nullptr) {
         return declare(remote, &user);
     }
     return subcommand == ADD ? add(remote, name, &user)
@@ -538,40 +538,41 @@ const struct cli_option cli_token_options[] = {
     {"read", "PREFIX", FIELD(rights.read),
      "read the keys that begin with PREFIX, such as web/"},
     {"write", "PREFIX", FIELD(rights.write), "write and read them"},
-    {"monitor", NULL, FIELD(rights.is_monitor),
+    {"monitor", nullptr, FIELD(rights.is_monitor),
      "read the status, the members and the metrics"},
-    {"admin", NULL, FIELD(rights.is_admin),
+    {"admin", nullptr, FIELD(rights.is_admin),
      "everything, including tokens, backups and leadership"},
-    {"https-only", NULL, FIELD(rights.is_https_only),
+    {"https-only", nullptr, FIELD(rights.is_https_only),
      "deny the token the client port, and thus this program"},
     {.help =
          "\n"
          "set replaces all rights if one is given. It changes these only if given:\n"},
     {"ttl", "TIME", FIELD(rights.ttl),
      "expire after TIME, such as 90d, or never; a child: 24h"},
-    {"delegate", NULL, FIELD(rights.may_delegate),
+    {"delegate", nullptr, FIELD(rights.may_delegate),
      "manage children NAME/CHILD, within its own rights"},
-    {"no-delegate", NULL, FIELD(rights.ends_delegate), "no longer manage them"},
+    {"no-delegate", nullptr, FIELD(rights.ends_delegate), "no longer manage them"},
     {"quota", "SIZE", FIELD(rights.quota),
      "bound the data of NAME and its children; 0: no bound"},
     {.help = "\n"
              "With a token of \"token new\", add can be repeated:\n"},
     {"from", "FILE", FIELD(rights.from), "read the token from FILE; - is stdin"},
-    {"replace", NULL, FIELD(rights.replaces),
+    {"replace", nullptr, FIELD(rights.replaces),
      "replace NAME if it differs, and end its children"},
     {.help = "\n"},
-    {"long", NULL, FIELD(shows_all), .letter = 'l',
+    {"long", nullptr, FIELD(shows_all), .letter = 'l',
      .help = "for ls: also the expiry, origin, last use and data"},
-    {0},
+    {},
 };
 
 const struct cli_option cli_whoami_options[] = {
-    {"long", NULL, FIELD(shows_all), .letter = 'l',
+    {"long", nullptr, FIELD(shows_all), .letter = 'l',
      .help = "also show the expiry, origin, last use and data"},
-    {0},
+    {},
 };
 
 int cli_run_whoami(struct remote *remote)
 {
-    return remote_run(remote, remote_request(OP_WHOAMI, NULL), print_users, print_json);
+    return remote_run(remote, remote_request(OP_WHOAMI, nullptr), print_users,
+                      print_json);
 }

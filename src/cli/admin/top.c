@@ -19,12 +19,12 @@
 
 enum { REFRESH_MS = 2000 };
 
-const struct cli_option cli_top_options[] = {ETCD_URL_OPTIONS, {0}};
+const struct cli_option cli_top_options[] = {ETCD_URL_OPTIONS, {}};
 const struct cli_option cli_brake_options[] = {
     {"for", "TIME", CLI_FIELD(struct remote, duration),
      .help = "how long the brake lasts, from 1s to 24h"},
     ETCD_URL_OPTIONS,
-    {0},
+    {},
 };
 
 struct link {
@@ -43,24 +43,26 @@ static int open_link(const struct remote *remote, struct link *out)
         return code;
     }
     code = target_find(remote->command, &remote->target, &out->target);
-    out->client = code == CLI_OK ? target_connect(&out->target, TARGET_ANY_NODE) : NULL;
-    return code == CLI_OK && out->client == NULL ? CLI_USAGE : code;
+    out->client =
+        code == CLI_OK ? target_connect(&out->target, TARGET_ANY_NODE) : nullptr;
+    return code == CLI_OK && out->client == nullptr ? CLI_USAGE : code;
 }
 
 /* `order` is the JSON of a brake, or NULL. */
 static int ask(struct link *link, const char *order, json_t **out_report)
 {
-    if (link->client == NULL) {
-        return etcd_url_call(&link->url, order != NULL ? "/-/brake" : "/-/callers", order,
-                             out_report);
+    if (link->client == nullptr) {
+        return etcd_url_call(&link->url, order != nullptr ? "/-/brake" : "/-/callers",
+                             order, out_report);
     }
-    consens_request_t *request = request_of(order != NULL ? OP_BRAKE : OP_CALLERS, NULL,
-                                            0, order, view_of_text(order).bytes);
+    consens_request_t *request = request_of(order != nullptr ? OP_BRAKE : OP_CALLERS,
+                                            nullptr, 0, order, view_of_text(order).bytes);
     consens_future_t *future = consens_send(link->client, request);
     const struct consens_answer *answer = consens_future_get(future);
     int code = remote_check(link->remote, answer);
-    *out_report =
-        code == CLI_OK ? in_json_load(view_of(answer->value, answer->value_bytes)) : NULL;
+    *out_report = code == CLI_OK
+                      ? in_json_load(view_of(answer->value, answer->value_bytes))
+                      : nullptr;
     consens_future_destroy(&future);
     consens_request_destroy(&request);
     return code;
@@ -97,12 +99,12 @@ static bool is_live(const struct remote *remote)
 
 static int show_callers(struct link *link, const char *hint)
 {
-    json_t *report = NULL;
-    int code = ask(link, NULL, &report);
+    json_t *report = nullptr;
+    int code = ask(link, nullptr, &report);
     if (code != CLI_OK) {
         return code;
     }
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     text_append(&text, "callers of ");
     top_view_add_names(json_object_get(report, "nodes"), &text);
     text_append(&text, is_live(link->remote) ? hint : "\n");
@@ -130,7 +132,7 @@ int cli_run_top(struct remote *remote)
     code = code == CLI_OK ? show_callers(&link, hint) : code;
     // Once it runs, it outlasts the restart of a node.
     for (bool goes_on = code == CLI_OK && is_live(remote); goes_on;) {
-        (void)poll(NULL, 0, REFRESH_MS);
+        (void)poll(nullptr, 0, REFRESH_MS);
         code = show_callers(&link, hint);
         goes_on = code != CLI_DENIED && code != CLI_IO_ERROR;
     }
@@ -154,15 +156,15 @@ write_order(const struct remote *remote, struct cs_buffer *out, struct error *wh
     const struct value_rule rates = {VALUE_COUNT, .max = BRAKE_RATE_MAX};
     const struct value_rule times = {VALUE_DURATION, 1000,
                                      .max = BRAKE_SECONDS_MAX * 1000ull};
-    struct value rate = {0};
-    struct value duration = {0};
+    struct value rate = {};
+    struct value duration = {};
     if (given.count != 2 ||
-        (strcmp(given.values[1], "off") == 0) != (remote->duration == NULL)) {
+        (strcmp(given.values[1], "off") == 0) != (remote->duration == nullptr)) {
         return error_set(why,
                          "expected CALLER RATE --for TIME, such as ci 10 --for 15m; or "
                          "CALLER off. \"consens top\" lists callers and brakes");
     }
-    if (remote->duration != NULL &&
+    if (remote->duration != nullptr &&
         (!value_parse(&rates, given.values[1], &rate, why) ||
          !value_parse(&times, remote->duration, &duration, why))) {
         return false;
@@ -182,7 +184,7 @@ write_order(const struct remote *remote, struct cs_buffer *out, struct error *wh
 /* Returns CLI_UNKNOWN if a member was not reached, because it may not have got the change. */
 static int show_brakes(const struct remote *remote, const json_t *report)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     top_view_add_brakes(report, &text);
     if (text.bytes == 0) {
         text_append(&text, "no brake is set on ");
@@ -197,10 +199,10 @@ static int show_brakes(const struct remote *remote, const json_t *report)
 
 int cli_run_brake(struct remote *remote)
 {
-    struct cs_buffer order = {0};
-    struct link link = {0};
-    struct error why = {0};
-    json_t *report = NULL;
+    struct cs_buffer order = {};
+    struct link link = {};
+    struct error why = {};
+    json_t *report = nullptr;
     int code = CLI_USAGE;
     if (write_order(remote, &order, &why)) {
         remote->arguments.count = 0; // they must not be printed as a key

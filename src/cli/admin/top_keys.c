@@ -56,7 +56,7 @@ static void restore_terminal(void)
 [[noreturn]] static void quit(void)
 {
     restore_terminal();
-    (void)pthread_sigmask(SIG_UNBLOCK, &keys.signals, NULL);
+    (void)pthread_sigmask(SIG_UNBLOCK, &keys.signals, nullptr);
     flockfile(stdout); // a screen that is being drawn has turned off line wrapping
     (void)fflush(stdout);
     _exit(CLI_OK);
@@ -66,7 +66,7 @@ static void *read_keys(void *unused)
 {
     sigset_t all; // with SIGTTIN and SIGTTOU, so that this thread never stops the job
     (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, NULL);
+    (void)pthread_sigmask(SIG_SETMASK, &all, nullptr);
     thread_set_name("keys");
     while (!atomic_load(&keys.is_closing)) {
         struct pollfd inputs[] = {
@@ -77,8 +77,8 @@ static void *read_keys(void *unused)
         if (inputs[0].revents != 0) {
             restore_terminal();
             // The signal takes its usual effect here.
-            (void)pthread_sigmask(SIG_UNBLOCK, &keys.signals, NULL);
-            (void)pthread_sigmask(SIG_BLOCK, &keys.signals, NULL);
+            (void)pthread_sigmask(SIG_UNBLOCK, &keys.signals, nullptr);
+            (void)pthread_sigmask(SIG_BLOCK, &keys.signals, nullptr);
         } else if (inputs[1].revents != 0 && read(STDIN_FILENO, &key, 1) == 1 &&
                    (key == 'q' || key == 'Q')) {
             quit();
@@ -101,8 +101,8 @@ bool top_keys_open(void)
         return false;
     }
     (void)pthread_sigmask(SIG_BLOCK, &keys.signals, &keys.old_mask);
-    if (pthread_create(&keys.thread, NULL, read_keys, NULL) != 0) {
-        (void)pthread_sigmask(SIG_SETMASK, &keys.old_mask, NULL);
+    if (pthread_create(&keys.thread, nullptr, read_keys, nullptr) != 0) {
+        (void)pthread_sigmask(SIG_SETMASK, &keys.old_mask, nullptr);
         (void)close(keys.pending);
         return false;
     }
@@ -112,7 +112,7 @@ bool top_keys_open(void)
 void top_keys_close(void)
 {
     atomic_store(&keys.is_closing, true);
-    (void)pthread_join(keys.thread, NULL);
-    (void)pthread_sigmask(SIG_SETMASK, &keys.old_mask, NULL);
+    (void)pthread_join(keys.thread, nullptr);
+    (void)pthread_sigmask(SIG_SETMASK, &keys.old_mask, nullptr);
     (void)close(keys.pending);
 }

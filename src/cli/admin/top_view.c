@@ -16,7 +16,7 @@
 static const char *text_of(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
-    return text != NULL ? text : "";
+    return text != nullptr ? text : "";
 }
 
 static long long number_of(const json_t *object, const char *name)
@@ -48,7 +48,7 @@ void top_view_add_table(const json_t *report, struct cs_buffer *out)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         const json_t *costliest = json_object_get(row, "costliest");
-        struct error request = {0};
+        struct error request = {};
         error_add(&request, "%s %s", text_of(costliest, "operation"),
                   text_of(costliest, "key"));
         escape_append(&table.rows, view_of_text(text_of(row, "caller")));
@@ -71,7 +71,7 @@ void top_view_add_callers(const json_t *report, struct cs_buffer *out)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         width = larger(width, strlen(text_of(json_array_get(rows, i), "caller")));
     }
-    struct error line = {0};
+    struct error line = {};
     (void)error_set(
         &line, "%-*s  REQ/S DENY/S WORK%%   KB/S WATCHES WAITS CONNS   MB  COSTLIEST",
         (int)width, "CALLER");
@@ -96,8 +96,8 @@ void top_view_add_brakes(const json_t *report, struct cs_buffer *out)
     const json_t *rows = json_object_get(report, "brakes");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        struct cs_buffer nodes = {0};
-        struct error line = {0};
+        struct cs_buffer nodes = {};
+        struct error line = {};
         top_view_add_names(json_object_get(row, "nodes"), &nodes);
         buffer_append(&nodes, "", 1);
         (void)error_set(
@@ -119,7 +119,7 @@ void top_view_draw(struct cs_view lines)
     }
     const struct winsize size = terminal_size(stdout);
     struct cs_view line;
-    struct cs_buffer screen = {0};
+    struct cs_buffer screen = {};
     text_append(&screen, "\033[H\033[?7l"); // to the top; the terminal cuts long lines
     for (int left = size.ws_row > 1 ? size.ws_row - 1 : 23;
          left > 0 && text_take_part(&lines, '\n', &line); left--) {

@@ -23,17 +23,17 @@ const struct cli_option cli_apply_options[] = {
     {"if-revision", "N", CLI_FIELD(struct remote, values[OPTION_IF_REVISION]),
      .help = "only if neither prefix has changed since revision N,\n"
              "which is that of the preview"},
-    {"exit-code", NULL, CLI_FIELD(struct remote, apply.reports_drift),
+    {"exit-code", nullptr, CLI_FIELD(struct remote, apply.reports_drift),
      .help = "exit with 1 if the preview shows a difference"},
-    {"split", NULL, CLI_FIELD(struct remote, apply.may_split),
+    {"split", nullptr, CLI_FIELD(struct remote, apply.may_split),
      .help = "write a large change in several transactions, so that\n"
              "readers can see it half done"},
-    {"skip-invalid", NULL, CLI_FIELD(struct remote, delivery.skips_invalid),
+    {"skip-invalid", nullptr, CLI_FIELD(struct remote, delivery.skips_invalid),
      .help = "keep the keys that cannot be files"},
-    {"force", NULL, CLI_FIELD(struct remote, is_forced),
+    {"force", nullptr, CLI_FIELD(struct remote, is_forced),
      .help = "delete most keys, or keys that cannot be files; or\n"
              "replace more than the history can hold for an undo"},
-    {0},
+    {},
 };
 
 struct apply {
@@ -58,7 +58,7 @@ static bool is_directory(const char *path)
 /* True for `apply ./config/ pay/`, and for `apply config/ pay/` if both are directories. */
 static bool looks_swapped(const char *prefix, const char *path)
 {
-    const bool is_like_prefix = path[0] != '\0' && strchr("./", path[0]) == NULL &&
+    const bool is_like_prefix = path[0] != '\0' && strchr("./", path[0]) == nullptr &&
                                 key_set_names_folder(view_of_text(path));
     return text_begins(prefix, "./") || text_begins(prefix, "../") ||
            (is_like_prefix && strcmp(prefix, path) != 0 && is_directory(prefix));
@@ -69,11 +69,11 @@ static const char *find_misuse(const struct remote *given)
 {
     char *const *arguments = given->arguments.values;
     const char *source = given->apply.source;
-    if (given->arguments.count != (source == NULL ? 2 : 1)) {
+    if (given->arguments.count != (source == nullptr ? 2 : 1)) {
         return "expected a prefix and then a directory, or a prefix and --from: consens "
                "apply app/ ./conf, or consens apply prod/ --from staging/";
     }
-    if (source == NULL && looks_swapped(arguments[0], arguments[1])) {
+    if (source == nullptr && looks_swapped(arguments[0], arguments[1])) {
         return "the arguments seem to be swapped. The prefix comes first, and a "
                "directory that begins with ./ is never mistaken for it: consens apply "
                "app/ ./conf";
@@ -86,14 +86,14 @@ static const char *find_misuse(const struct remote *given)
     if (given->apply.reports_drift && given->rollback.is_confirmed) {
         return "--exit-code only compares, so it excludes --yes";
     }
-    if (source == NULL && given->values[OPTION_REVISION] != NULL) {
+    if (source == nullptr && given->values[OPTION_REVISION] != nullptr) {
         return "--revision needs --from. To guard the prefix, use --if-revision";
     }
-    if (source != NULL && given->values[OPTION_REVISION] == NULL &&
+    if (source != nullptr && given->values[OPTION_REVISION] == nullptr &&
         (text_begins(source, arguments[0]) || text_begins(arguments[0], source))) {
         return "one prefix contains the other, so the change would alter its own source";
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool read_arguments(struct apply *apply)
@@ -102,16 +102,16 @@ static bool read_arguments(struct apply *apply)
     const struct value_rule rule = {.type = VALUE_COUNT, .min = 1, .max = INT64_MAX};
     const struct value_rule from_zero = {.type = VALUE_COUNT, .max = INT64_MAX};
     const char *source = given->apply.source;
-    if (source != NULL && !remote_check_prefix(given, source)) {
+    if (source != nullptr && !remote_check_prefix(given, source)) {
         return false;
     }
     const char *misuse = find_misuse(given);
-    if (misuse != NULL) {
+    if (misuse != nullptr) {
         log_message("consens apply: %s", misuse);
         return false;
     }
     apply->prefix = given->arguments.values[0];
-    apply->dir.path = source == NULL ? given->arguments.values[1] : NULL;
+    apply->dir.path = source == nullptr ? given->arguments.values[1] : nullptr;
     return remote_check_prefix(given, apply->prefix) &&
            remote_read_number(given, OPTION_REVISION, rule, &apply->source_revision) &&
            remote_read_number(given, OPTION_IF_REVISION, from_zero, &apply->if_revision);
@@ -122,14 +122,14 @@ static bool read_arguments(struct apply *apply)
 static int read_directory(struct apply *apply)
 {
     struct key_list *wanted = &apply->plan.wanted;
-    struct sources sources = {0};
+    struct sources sources = {};
     struct error error;
     sources_read(&apply->given->target, &sources);
     apply->dir.prefix = view_of_text(apply->prefix);
     apply->dir.token = sources.token;
     apply->dir.secret = sources.secret;
     const bool is_read = source_dir_read(&apply->dir, wanted, &error);
-    apply->dir.token = apply->dir.secret = NULL;
+    apply->dir.token = apply->dir.secret = nullptr;
     return is_read ? CLI_OK : console_fail("apply", CLI_USAGE, &error);
 }
 
@@ -142,8 +142,8 @@ static int list(struct apply *apply, struct key_list *out, struct key_list_query
 static int
 check_revision(struct apply *apply, const char *prefix, const struct key_list *current)
 {
-    struct key_list old = {0};
-    if (apply->given->values[OPTION_IF_REVISION] == NULL ||
+    struct key_list old = {};
+    if (apply->given->values[OPTION_IF_REVISION] == nullptr ||
         apply->if_revision == current->revision) {
         return CLI_OK;
     }
@@ -167,7 +167,7 @@ static int read_source(struct apply *apply)
     const char *prefix = apply->given->apply.source;
     const size_t bytes = strlen(prefix);
     const bool is_current = apply->source_revision == 0;
-    struct key_list source = {0};
+    struct key_list source = {};
     int code = list(apply, &source,
                     (struct key_list_query){prefix,
                                             is_current ? apply->plan.listed.revision
@@ -190,7 +190,7 @@ static int read_source(struct apply *apply)
 static int make_plan(struct apply *apply)
 {
     struct apply_plan *plan = &apply->plan;
-    plan->is_from_directory = apply->dir.path != NULL;
+    plan->is_from_directory = apply->dir.path != nullptr;
     plan->spares_invalid = apply->given->delivery.skips_invalid;
     plan->needs_values = apply->report.shows_values;
     int code =
@@ -246,14 +246,14 @@ static const char *find_risk(const struct apply_plan *plan)
                "(server/limits/history), so only a backup could bring them back. If it "
                "is meant, add --force";
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Returns the exit code, which is the same for the preview. It reports each reason. */
 static int check_plan(const struct apply *apply)
 {
     const struct apply_plan *plan = &apply->plan;
-    const char *risk = apply->given->is_forced ? NULL : find_risk(plan);
+    const char *risk = apply->given->is_forced ? nullptr : find_risk(plan);
     const bool is_too_large =
         !apply->given->apply.may_split && !apply_plan_is_atomic(plan);
     const size_t skip_count = plan->counts[UNDO_SKIP_CHANGED];
@@ -263,7 +263,7 @@ static int check_plan(const struct apply *apply)
                     plural_of(skip_count, "key").text);
         return CLI_CONFLICT;
     }
-    if (risk != NULL) {
+    if (risk != nullptr) {
         log_message("consens apply: %s", risk);
     }
     if (is_too_large) {
@@ -272,7 +272,7 @@ static int check_plan(const struct apply *apply)
                     "avoid that, split it into a new prefix, and then point them there",
                     UNDO_PAGE_KEYS);
     }
-    return risk != NULL || is_too_large ? CLI_USAGE : CLI_OK;
+    return risk != nullptr || is_too_large ? CLI_USAGE : CLI_OK;
 }
 
 /* ---- the command ---- */
@@ -329,7 +329,7 @@ int cli_run_apply(struct remote *remote)
     if (!read_arguments(&apply)) {
         return CLI_USAGE;
     }
-    int code = apply.dir.path != NULL ? read_directory(&apply) : CLI_OK;
+    int code = apply.dir.path != nullptr ? read_directory(&apply) : CLI_OK;
     if (code == CLI_OK) {
         code = undo_pages_open(&apply.plan.pages, &apply.remote, remote,
                                remote->arguments.values);

@@ -45,7 +45,7 @@ void key_list_fini(struct key_list *list)
         free((void *)(uintptr_t)list->items[i].key.data);
     }
     free(list->items);
-    *list = (struct key_list){0};
+    *list = (struct key_list){};
 }
 
 size_t key_list_seek(const struct key_list *list, struct cs_view key)
@@ -67,7 +67,7 @@ const struct kv_item *key_list_find(const struct key_list *list, struct cs_view 
     const size_t index = key_list_seek(list, key);
     return index < list->count && view_compare(list->items[index].key, key) == 0
                ? &list->items[index]
-               : NULL;
+               : nullptr;
 }
 
 static const struct kv_item *find_unmatched(const struct key_list *list,
@@ -77,19 +77,19 @@ static const struct kv_item *find_unmatched(const struct key_list *list,
         const struct kv_item *item = &list->items[i];
         const struct kv_item *match = key_list_find(other, item->key);
         if (!key_list_is_temporary(item) &&
-            (match == NULL || key_list_is_temporary(match) ||
+            (match == nullptr || key_list_is_temporary(match) ||
              match->modified_revision != item->modified_revision)) {
             return item;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct kv_item *key_list_find_change(const struct key_list *old,
                                            const struct key_list *current)
 {
     const struct kv_item *item = find_unmatched(old, current);
-    return item != NULL ? item : find_unmatched(current, old);
+    return item != nullptr ? item : find_unmatched(current, old);
 }
 
 /* ---- listing ---- */
@@ -101,7 +101,7 @@ static bool add_page(struct key_list *list, const struct consens_answer *page)
     for (uint32_t i = 0; fits && i < page->item_count; i++) {
         const struct consens_item *item = page->items[i];
         fits = key_list_add(
-            list, view_of(NULL, 0),
+            list, view_of(nullptr, 0),
             (struct kv_item){.key = view_of(item->key, item->key_bytes),
                              .value = view_of(item->value, item->value_bytes),
                              .modified_revision = item->item_revision,
@@ -119,7 +119,7 @@ int key_list_read(struct key_list *list,
 {
     consens_request_t *request = consens_request_list(query.prefix, strlen(query.prefix));
     (void)remote_set_options(remote, request);
-    request_set_option(request, OPTION_LEASES, (struct option_value){0});
+    request_set_option(request, OPTION_LEASES, (struct option_value){});
     request->base.past.revision = query.revision;
     if (!query.wants_values) {
         consens_request_set_keys_only(request);
@@ -130,7 +130,7 @@ int key_list_read(struct key_list *list,
         consens_future_t *future = consens_send(cluster->client, request);
         if (consens_future_get(future)->code == CONSENS_CHANGES_LOST) {
             (void)cluster_query_ask(cluster, request, cluster_query_is_readable, &future,
-                                    &(struct endpoint){0});
+                                    &(struct endpoint){});
         }
         const struct consens_answer *page = consens_future_get(future);
         code = remote_check(remote, page);

@@ -25,7 +25,7 @@ static int refuse_changed(struct cs_view key, uint64_t revision)
 int apply_plan_check_unchanged(const struct key_list *old, const struct key_list *current)
 {
     const struct kv_item *item = key_list_find_change(old, current);
-    return item == NULL ? CLI_OK : refuse_changed(item->key, old->revision);
+    return item == nullptr ? CLI_OK : refuse_changed(item->key, old->revision);
 }
 
 /* ---- planning ---- */
@@ -46,7 +46,7 @@ static struct cs_view name_of(const struct apply_plan *plan, struct cs_view key)
 static bool is_invalid(const struct apply_plan *plan, struct cs_view key)
 {
     const struct key_list *listed = &plan->listed;
-    struct cs_buffer folder = {0};
+    struct cs_buffer folder = {};
     buffer_append(&folder, key.data, key.bytes);
     buffer_append(&folder, "/", 1);
     size_t index = key_list_seek(listed, view_of_buffer(&folder));
@@ -71,7 +71,7 @@ static void spare_keys(struct planning *planning)
     for (size_t i = 0; i < plan->listed.count; i++) {
         const struct kv_item *item = &plan->listed.items[i];
         source.items = plan->wanted.items;
-        const bool is_wanted = key_list_find(&source, item->key) != NULL;
+        const bool is_wanted = key_list_find(&source, item->key) != nullptr;
         const bool is_temporary = key_list_is_temporary(item);
         planning->missing_count -= is_wanted;
         if (!is_wanted &&
@@ -81,7 +81,7 @@ static void spare_keys(struct planning *planning)
             plan->permanent_count++;
         }
         if (item->owner.bytes > 0) {
-            (void)key_list_add(&planning->owners, item->owner, (struct kv_item){0});
+            (void)key_list_add(&planning->owners, item->owner, (struct kv_item){});
         }
     }
     key_list_sort(&plan->wanted);
@@ -95,10 +95,10 @@ static bool judge(struct planning *planning, struct undo_change *change)
     const struct cs_view key = change->write.key;
     const struct kv_item *listed = key_list_find(&plan->listed, key);
     const struct kv_item *wanted = key_list_find(&plan->wanted, key);
-    if (wanted != NULL ? key_list_is_temporary(wanted) : listed == NULL) {
+    if (wanted != nullptr ? key_list_is_temporary(wanted) : listed == nullptr) {
         return false; // spared; or new, and then the guard decides
     }
-    if (listed == NULL) {
+    if (listed == nullptr) {
         planning->missing_count--;
         return !plan->is_from_directory || !key_set_names_folder(name_of(plan, key));
     }
@@ -108,7 +108,8 @@ static bool judge(struct planning *planning, struct undo_change *change)
         *change = (struct undo_change){UNDO_SKIP_TEMPORARY, .write.key = key};
         return !is_equal;
     }
-    if (change->action == UNDO_DELETE && key_list_find(&planning->owners, key) != NULL) {
+    if (change->action == UNDO_DELETE &&
+        key_list_find(&planning->owners, key) != nullptr) {
         *change = (struct undo_change){UNDO_SKIP_OWNING, .write.key = key};
     }
     return true;
@@ -186,7 +187,7 @@ static void guard_prefix(consens_request_t *txn,
     struct prefix_guard guard = {txn, listed->revision, LIMIT_COUNTED_KEYS};
     const struct cs_buffer *conditions = &txn->texts[REQUEST_CONDITIONS];
     const size_t bytes_max = conditions->bytes + GUARD_BYTES;
-    struct cs_buffer end = {0};
+    struct cs_buffer end = {};
     size_t first = 0; // of the range
     for (size_t i = 0; i < listed->count && gaps_max > 0 && conditions->bytes < bytes_max;
          i++) {
@@ -246,7 +247,7 @@ static int write_guarded(struct apply_plan *plan, const struct undo_page *part)
 {
     struct undo_pages *pages = &plan->pages;
     const struct key_list_query query = {.prefix = pages->remote->arguments.values[0]};
-    struct key_list current = {0};
+    struct key_list current = {};
     int code = UNDO_PAGES_OUTDATED;
     for (int i = 0; code == UNDO_PAGES_OUTDATED && i < UNDO_ATTEMPTS; i++) {
         code = key_list_read(&current, pages->remote, &pages->query, query);
@@ -271,7 +272,7 @@ static int write_guarded(struct apply_plan *plan, const struct undo_page *part)
  */
 static int check_limits(struct apply_plan *plan)
 {
-    struct operation most = {0};
+    struct operation most = {};
     struct undo_change change;
     for (struct cs_view rest = view_of_buffer(&plan->changes);
          undo_change_take(&rest, &change);) {

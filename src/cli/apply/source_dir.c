@@ -53,7 +53,7 @@ static int fail_to_read(struct reading *reading, int error)
 static int add_key(struct reading *reading, struct cs_view value)
 {
     const struct kv_item item = {.key = view_of_buffer(&reading->name), .value = value};
-    if (reading->keys == NULL || reading->dir->prefix.bytes + item.key.bytes == 0 ||
+    if (reading->keys == nullptr || reading->dir->prefix.bytes + item.key.bytes == 0 ||
         key_list_add(reading->keys, reading->dir->prefix, item)) {
         return 0;
     }
@@ -64,7 +64,7 @@ static int add_key(struct reading *reading, struct cs_view value)
 static bool is_file(const char *path, const struct stat *status)
 {
     struct stat other;
-    return path != NULL && stat(path, &other) == 0 && other.st_dev == status->st_dev &&
+    return path != nullptr && stat(path, &other) == 0 && other.st_dev == status->st_dev &&
            other.st_ino == status->st_ino;
 }
 
@@ -75,7 +75,7 @@ static bool is_credential(const struct reading *reading, const struct stat *stat
     return is_file(reading->dir->secret, status) ||
            (token.bytes > 0 && reading->content.bytes > 0 &&
             memmem(reading->content.data, reading->content.bytes, token.data,
-                   smaller(token.bytes, TOKEN_SECRET_END)) != NULL);
+                   smaller(token.bytes, TOKEN_SECRET_END)) != nullptr);
 }
 
 static int read_file(struct reading *reading, const struct disk_tree_entry *entry)
@@ -115,7 +115,7 @@ static int read_entry(struct reading *reading, const struct disk_tree_entry *ent
     const mode_t mode = entry->status.st_mode;
     const char *fault =
         tree_find_fault(&(struct key_set_pair){.name = view_of_buffer(&reading->name)});
-    if (fault != NULL) {
+    if (fault != nullptr) {
         return fail(reading, "could not be delivered by sync: ", fault);
     }
     if (S_ISDIR(mode)) {
@@ -132,7 +132,7 @@ static int read_entry(struct reading *reading, const struct disk_tree_entry *ent
                     ". Move it out of the directory");
     }
     add_stamp(reading, &entry->status);
-    return reading->keys != NULL ? read_file(reading, entry) : 0;
+    return reading->keys != nullptr ? read_file(reading, entry) : 0;
 }
 
 static int visit(void *context, const struct disk_tree_entry *found)
@@ -164,7 +164,7 @@ static int open_version(int directory)
 {
     char name[NAME_MAX + 1] = "";
     const bool is_version = readlinkat(directory, VERSION_LINK, name, NAME_MAX) > 2 &&
-                            text_begins(name, "..") && strchr(name, '/') == NULL;
+                            text_begins(name, "..") && strchr(name, '/') == nullptr;
     return is_version ? disk_tree_open(directory, name) : -1;
 }
 
@@ -175,7 +175,7 @@ static int read_directory(struct reading *reading, int directory)
         return fail_to_read(reading, errno);
     }
     struct level level = {reading, open_version(directory)};
-    int error = add_key(reading, view_of(NULL, 0));
+    int error = add_key(reading, view_of(nullptr, 0));
     error = error == 0 ? disk_tree_each(directory, visit, &level) : error;
     (void)close(level.version);
     (void)close(directory);
@@ -212,7 +212,7 @@ bool source_dir_read(struct source_dir *dir,
 
 bool source_dir_is_unchanged(const struct source_dir *dir)
 {
-    struct error error = {0};
+    struct error error = {};
     struct reading reading = {.dir = dir, .error = &error};
     return read_root(&reading) && reading.stamp.high == dir->stamp.high &&
            reading.stamp.low == dir->stamp.low;
@@ -226,5 +226,5 @@ bool source_dir_omits(struct cs_view name)
             return true;
         }
     }
-    return tree_find_fault(&(struct key_set_pair){.name = name}) != NULL;
+    return tree_find_fault(&(struct key_set_pair){.name = name}) != nullptr;
 }

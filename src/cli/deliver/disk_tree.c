@@ -86,8 +86,8 @@ bool disk_tree_read_file(int parent,
 
 struct tree_digest disk_tree_digest(int parent, const char *name, struct cs_view path)
 {
-    struct tree_digest digest = {0};
-    struct cs_buffer content = {0};
+    struct tree_digest digest = {};
+    struct cs_buffer content = {};
     struct stat status;
     if (fstatat(parent, name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
         return digest;
@@ -130,7 +130,7 @@ int disk_tree_lock(int parent, int *out_lock)
         if (errno != EAGAIN && errno != EACCES) {
             return errno;
         }
-        (void)poll(NULL, 0, LOCK_PAUSE_MS);
+        (void)poll(nullptr, 0, LOCK_PAUSE_MS);
     }
     return EWOULDBLOCK;
 }
@@ -164,7 +164,8 @@ static int descend(struct walk *walk, struct disk_tree_entry *entry)
     (void)close(counterpart);
     (void)close(directory);
     entry->path.data = walk->path.data; // the buffer may have moved
-    return error == 0 && walk->leave != NULL ? walk->leave(walk->context, entry) : error;
+    return error == 0 && walk->leave != nullptr ? walk->leave(walk->context, entry)
+                                                : error;
 }
 
 /* Reads all names first: readdir() may return a name again that the visitor has replaced. */
@@ -172,8 +173,8 @@ static int descend(struct walk *walk, struct disk_tree_entry *entry)
 static int walk_directory(struct walk *walk, int directory, int counterpart)
 {
     size_t path_bytes = walk->path.bytes;
-    struct dirent **names = NULL;
-    int count = scandirat(directory, ".", &names, NULL, NULL);
+    struct dirent **names = nullptr;
+    int count = scandirat(directory, ".", &names, nullptr, nullptr);
     int error = count < 0 ? errno : 0;
     for (int i = 0; i < count; i++) {
         const char *name = names[i]->d_name;
@@ -199,7 +200,7 @@ static int walk_directory(struct walk *walk, int directory, int counterpart)
 
 int disk_tree_each(int root, disk_tree_visit *visit, void *context)
 {
-    return disk_tree_walk(root, -1, visit, NULL, context);
+    return disk_tree_walk(root, -1, visit, nullptr, context);
 }
 
 int disk_tree_walk(int root,
@@ -233,7 +234,7 @@ int disk_tree_discard(int parent, const char *name)
     if (root < 0) {
         return errno == ENOENT ? 0 : errno;
     }
-    int error = disk_tree_walk(root, -1, empty_or_remove, remove_entry, NULL);
+    int error = disk_tree_walk(root, -1, empty_or_remove, remove_entry, nullptr);
     (void)close(root);
     return error == 0 && unlinkat(parent, name, AT_REMOVEDIR) != 0 ? errno : error;
 }

@@ -36,7 +36,7 @@ struct env {
 static size_t bytes_of(char *const *strings)
 {
     size_t bytes = 0;
-    for (; *strings != NULL; strings++) {
+    for (; *strings != nullptr; strings++) {
         bytes += strlen(*strings) + 1 + sizeof *strings;
     }
     return bytes;
@@ -53,7 +53,7 @@ static size_t space_of(char *const *argv)
 static void step(struct env *env)
 {
     if (mirror_step(&env->mirror)) {
-        struct error error = {0};
+        struct error error = {};
         variables_build(&env->mirror.keys, &env->rules, &env->skipped, &env->wanted);
         env->is_complete = skipped_report(&env->skipped, &error);
         if (env->is_complete) {
@@ -161,27 +161,27 @@ static int supervise(struct env *env)
 /* ---- arguments ---------------------------------------------------------------------- */
 
 const struct cli_option cli_env_options[] = {
-    {"upcase", NULL, CLI_FIELD(struct remote, delivery.is_upper_case),
+    {"upcase", nullptr, CLI_FIELD(struct remote, delivery.is_upper_case),
      "write the names in capitals: db/host is DB_HOST"},
     {"allow", "NAME", CLI_FIELD(struct remote, delivery.allowed),
      "let a key set this protected variable, such as PATH or\n"
      "NODE_OPTIONS; may be repeated"},
     {"wait", "TIME", CLI_FIELD(struct remote, delivery.wait),
      "how long to wait for the first keys. Default: no limit"},
-    {"allow-empty", NULL, CLI_FIELD(struct remote, allows_empty),
+    {"allow-empty", nullptr, CLI_FIELD(struct remote, allows_empty),
      "run PROGRAM also if the prefix has no keys"},
-    {"skip-invalid", NULL, CLI_FIELD(struct remote, delivery.skips_invalid),
+    {"skip-invalid", nullptr, CLI_FIELD(struct remote, delivery.skips_invalid),
      "run PROGRAM without the keys that cannot be variables"},
-    {"keep-credentials", NULL, CLI_FIELD(struct remote, delivery.keeps_credentials),
+    {"keep-credentials", nullptr, CLI_FIELD(struct remote, delivery.keeps_credentials),
      "let PROGRAM inherit CONSENS_TOKEN, CONSENS_USER,\n"
      "CONSENS_PASSWORD and CONSENS_SECRET"},
-    {"restart", NULL, CLI_FIELD(struct remote, delivery.restarts),
+    {"restart", nullptr, CLI_FIELD(struct remote, delivery.restarts),
      "restart PROGRAM whenever its variables change"},
     {"kill-timeout", "TIME", CLI_FIELD(struct remote, delivery.kill_timeout),
      "at a restart, from SIGTERM to SIGKILL. Default: 30s"},
     {"splay", "TIME", CLI_FIELD(struct remote, delivery.splay),
      "delay a restart by a random time up to this"},
-    {0}};
+    {}};
 
 static bool check_arguments(const struct remote *remote)
 {
@@ -189,12 +189,12 @@ static bool check_arguments(const struct remote *remote)
     if (!cli_allow_arguments("env", &remote->arguments, 1, "put the program after --")) {
         return false;
     }
-    if (remote->arguments.count == 0 || remote->child_argv == NULL ||
-        remote->child_argv[0] == NULL) {
+    if (remote->arguments.count == 0 || remote->child_argv == nullptr ||
+        remote->child_argv[0] == nullptr) {
         log_message("consens env: the %s is missing: consens env PREFIX -- PROGRAM",
                     remote->arguments.count == 0 ? "prefix" : "program");
     } else if (!options->restarts &&
-               (options->kill_timeout != NULL || options->splay != NULL)) {
+               (options->kill_timeout != nullptr || options->splay != nullptr)) {
         log_message("consens env: --kill-timeout and --splay need --restart");
     } else if (options->allowed.count > LIMIT_USER_GRANTS) {
         log_message("consens env: --allow can be given at most %d times",

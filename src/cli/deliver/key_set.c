@@ -54,5 +54,5 @@ bool key_set_is_empty(const struct key_set *set)
 void key_set_fini(struct key_set *set)
 {
     buffer_fini(&set->pairs);
-    *set = (struct key_set){0};
+    *set = (struct key_set){};
 }

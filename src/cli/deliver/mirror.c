@@ -50,7 +50,7 @@ static void forget_listing(struct mirror *mirror)
 
 static void fail(struct mirror *mirror, int code, const char *reason)
 {
-    struct error error = {0};
+    struct error error = {};
     (void)error_set(&error, "cannot read \"%.300s\": %s", mirror->prefix, reason);
     console_sanitize(error.text);
     forget_listing(mirror);
@@ -72,7 +72,7 @@ static void fail(struct mirror *mirror, int code, const char *reason)
 
 static void keep_watching(struct mirror *mirror, uint64_t revision)
 {
-    if (mirror->watch != NULL && !consens_future_is_done(mirror->watch)) {
+    if (mirror->watch != nullptr && !consens_future_is_done(mirror->watch)) {
         return;
     }
     consens_request_t *request =
@@ -117,7 +117,7 @@ static void replace_copy(struct mirror *mirror)
                                       view_of_buffer(&mirror->next.pairs)) != 0;
     key_set_fini(&mirror->keys);
     mirror->keys = mirror->next;
-    mirror->next = (struct key_set){0};
+    mirror->next = (struct key_set){};
     mirror->has_copy = true;
 }
 
@@ -154,7 +154,7 @@ static void request_page(struct mirror *mirror)
 {
     consens_future_destroy(&mirror->future);
     mirror->future = consens_send(mirror->client, mirror->list);
-    consens_future_then(mirror->future, job_wake_callback, NULL);
+    consens_future_then(mirror->future, job_wake_callback, nullptr);
 }
 
 static void append_page(struct mirror *mirror, const struct consens_answer *page)
@@ -200,7 +200,7 @@ static bool take_response(struct mirror *mirror)
     if (answer->code == CONSENS_OK) {
         return take_page(mirror, answer);
     }
-    struct error reason = {0};
+    struct error reason = {};
     int code = remote_exit_code(answer);
     (void)error_set(&reason, "%s: %s", answer->word, answer->detail);
     fail(mirror, code == CLI_DENIED || code == CLI_USAGE ? code : CLI_NOT_APPLIED,
@@ -215,7 +215,7 @@ static void connect_client(struct mirror *mirror)
     struct target_options options = mirror->remote->target;
     struct target target;
     struct stat status;
-    if (mirror->retry.pause_ms != 0 && options.token_file != NULL &&
+    if (mirror->retry.pause_ms != 0 && options.token_file != nullptr &&
         stat(options.token_file, &status) == 0 && S_ISREG(status.st_mode) &&
         target_read_credential(command, &options) == CLI_OK &&
         target_find(command, &options, &target) == CLI_OK) {
@@ -226,10 +226,10 @@ static void connect_client(struct mirror *mirror)
 
 static void begin_listing(struct mirror *mirror)
 {
-    if (mirror->client == NULL) {
+    if (mirror->client == nullptr) {
         connect_client(mirror);
     }
-    if (mirror->client == NULL) {
+    if (mirror->client == nullptr) {
         fail(mirror, CLI_NOT_APPLIED, "no endpoint can be used");
         return;
     }
@@ -245,7 +245,7 @@ static void begin_listing(struct mirror *mirror)
 
 static uint64_t next_listing_ms(const struct mirror *mirror)
 {
-    if (mirror->future != NULL || mirror->code != CLI_OK) {
+    if (mirror->future != nullptr || mirror->code != CLI_OK) {
         return UINT64_MAX;
     }
     return atomic_load(&mirror->is_stale) || mirror->refresh_ms < mirror->retry.due_ms
@@ -258,8 +258,8 @@ bool mirror_step(struct mirror *mirror)
     if (clock_now_ms() >= next_listing_ms(mirror)) {
         begin_listing(mirror);
     }
-    bool is_complete = mirror->future != NULL && consens_future_is_done(mirror->future) &&
-                       take_response(mirror);
+    bool is_complete = mirror->future != nullptr &&
+                       consens_future_is_done(mirror->future) && take_response(mirror);
     if (is_complete) {
         accept_listing(mirror);
     }
@@ -292,7 +292,7 @@ static char *complete_prefix(const struct remote *remote)
     char *prefix = alloc_zeroed(bytes + 2, 1);
     memcpy(prefix, given, bytes + 1);
     if (bytes > 0 && !remote->flags[OPTION_PARTIAL] &&
-        strchr("/._-:", given[bytes - 1]) == NULL) {
+        strchr("/._-:", given[bytes - 1]) == nullptr) {
         prefix[bytes] = '/';
     }
     return prefix;
@@ -340,5 +340,5 @@ void mirror_close(struct mirror *mirror)
     consens_client_destroy(&mirror->client);
     key_set_fini(&mirror->keys);
     free(mirror->prefix);
-    mirror->prefix = NULL;
+    mirror->prefix = nullptr;
 }

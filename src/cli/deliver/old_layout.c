@@ -26,7 +26,7 @@ struct conversion {
 static void find_store(struct conversion *conversion)
 {
     const char *path = conversion->path;
-    const char *name = strrchr(path, '/') != NULL ? strrchr(path, '/') + 1 : path;
+    const char *name = strrchr(path, '/') != nullptr ? strrchr(path, '/') + 1 : path;
     (void)snprintf(conversion->store_path, sizeof conversion->store_path,
                    "%.*s.%s.consens", (int)(name - path), path, name);
     conversion->store = disk_tree_open(AT_FDCWD, conversion->store_path);
@@ -58,7 +58,7 @@ static bool was_written(const struct conversion *conversion, struct tree_digest 
 {
     size_t count = conversion->digests.bytes / sizeof digest;
     return count > 0 && bsearch(&digest, conversion->digests.data, count, sizeof digest,
-                                compare_digests) != NULL;
+                                compare_digests) != nullptr;
 }
 
 /* ---- the current version ------------------------------------------------------------ */
@@ -81,7 +81,7 @@ static int find_current(struct conversion *conversion)
     char start[NAME_MAX + sizeof "/v"];
     const char *slash = strrchr(conversion->store_path, '/');
     (void)snprintf(start, sizeof start, "%.255s/v",
-                   slash != NULL ? slash + 1 : conversion->store_path);
+                   slash != nullptr ? slash + 1 : conversion->store_path);
     if (readlink(conversion->path, link, sizeof link - 1) >= 0) {
         conversion->number = version_number_of(link, start);
         return conversion->number != 0 ? 0 : ENOTDIR;
@@ -97,7 +97,7 @@ static int record_deleted_key(void *context, const struct disk_tree_entry *entry
     if (!was_written(conversion, digest)) {
         return 0;
     }
-    if (tree_manifest_find(&conversion->tree->manifest, entry->path) == NULL) {
+    if (tree_manifest_find(&conversion->tree->manifest, entry->path) == nullptr) {
         tree_manifest_add(&conversion->first.manifest, entry->path, digest);
     }
     return S_ISDIR(entry->status.st_mode) ? DISK_TREE_DESCEND : 0;
@@ -115,7 +115,7 @@ static int write_manifest(struct conversion *conversion)
             (void)snprintf(path, sizeof path, "%.*s", (int)node->path.bytes,
                            (const char *)node->path.data);
             digest = disk_tree_digest(conversion->home.root, path, node->path);
-            digest = was_written(conversion, digest) ? digest : (struct tree_digest){0};
+            digest = was_written(conversion, digest) ? digest : (struct tree_digest){};
         }
         tree_manifest_add(&conversion->first.manifest, node->path, digest);
     }
@@ -128,7 +128,7 @@ static int write_manifest(struct conversion *conversion)
 static int copy_notes(const struct conversion *conversion)
 {
     int state = conversion->home.state;
-    struct cs_buffer origin = {0};
+    struct cs_buffer origin = {};
     int error = disk_tree_has(conversion->store, "reload")
                     ? disk_tree_write_note(state, "reload", view_of_text(""))
                     : 0;
@@ -153,7 +153,7 @@ static int begin_layout(struct conversion *conversion)
     version_close(&conversion->first);
     error = error == 0 ? copy_notes(conversion) : error;
     error = error == 0
-                ? version_stage(home, &(struct tree){0}, &(struct version){.root = -1})
+                ? version_stage(home, &(struct tree){}, &(struct version){.root = -1})
                 : error;
     error = error == 0 ? version_name_stage(home, 1) : error;
     if (error == 0 &&
@@ -179,7 +179,7 @@ static int move_name(void *context, const struct disk_tree_entry *entry)
 {
     const struct conversion *conversion = context;
     struct version_name link = version_link_to(entry->name);
-    if (tree_manifest_find(&conversion->first.manifest, entry->path) == NULL ||
+    if (tree_manifest_find(&conversion->first.manifest, entry->path) == nullptr ||
         version_is_linked(&conversion->home, entry->name)) {
         return 0;
     }
@@ -205,7 +205,7 @@ static int convert_version(struct conversion *conversion, mode_t file_mode)
                 : error;
     if (error == 0) {
         version_open(home, 1, &conversion->first);
-        error = disk_tree_walk(home->root, conversion->first.root, move_name, NULL,
+        error = disk_tree_walk(home->root, conversion->first.root, move_name, nullptr,
                                conversion);
         error =
             error == 0 && (fsync(conversion->first.root) != 0 || fsync(home->root) != 0)
@@ -263,7 +263,7 @@ static void remove_store(struct conversion *conversion)
     (void)disk_tree_discard(conversion->store, "new");
     (void)disk_tree_discard(conversion->store, "check");
     (void)disk_tree_each(conversion->store, remove_version, conversion);
-    (void)disk_tree_each(conversion->store, remove_note, NULL);
+    (void)disk_tree_each(conversion->store, remove_note, nullptr);
     (void)unlinkat(conversion->store, "lock", 0);
     if (rmdir(conversion->store_path) != 0) {
         report_line(

@@ -57,7 +57,7 @@ void retry_hasten(struct retry *retry)
 
 void retry_reset(struct retry *retry, const char *recovery)
 {
-    if (retry->pause_ms != 0 && recovery != NULL) {
+    if (retry->pause_ms != 0 && recovery != nullptr) {
         report_line(retry->command, "%s", recovery);
     }
     retry->pause_ms = 0;

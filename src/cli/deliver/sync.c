@@ -72,7 +72,7 @@ static void fail_to_write(struct sync *sync, const struct error *error)
 /* False: some keys cannot be files, which was reported. Otherwise call tree_fini(). */
 static bool build_tree(struct sync *sync, struct tree *out_tree)
 {
-    struct error error = {0};
+    struct error error = {};
     tree_init(out_tree, &sync->mirror.keys, &sync->skipped);
     bool is_complete = skipped_report(&sync->skipped, &error);
     if (!is_complete) {
@@ -85,7 +85,7 @@ static bool build_tree(struct sync *sync, struct tree *out_tree)
 static void update(struct sync *sync)
 {
     struct tree tree;
-    struct error error = {0};
+    struct error error = {};
     bool is_changed = false;
     if (!build_tree(sync, &tree)) {
         return;
@@ -115,7 +115,7 @@ start_job(struct sync *sync, char *const *argv, uint64_t revision, const char *v
     char number[64];
     (void)snprintf(number, sizeof number, "CONSENS_REVISION=%llu",
                    (unsigned long long)revision);
-    const char *const variables[] = {number, variable, NULL};
+    const char *const variables[] = {number, variable, nullptr};
     struct child child = {.command = "sync",
                           .argv = argv,
                           .variables = variables,
@@ -136,7 +136,7 @@ start_job(struct sync *sync, char *const *argv, uint64_t revision, const char *v
 static void start_check(struct sync *sync)
 {
     struct tree tree;
-    struct error error = {0};
+    struct error error = {};
     char variable[64 + PATH_MAX] = "CONSENS_STAGED_DIR=";
     char *path = variable + strlen(variable);
     if (!build_tree(sync, &tree)) {
@@ -150,7 +150,7 @@ static void start_check(struct sync *sync)
         update(sync);
     } else {
         char *script = alloc_text(sync->remote->delivery.check);
-        char *const argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, script, NULL};
+        char *const argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, script, nullptr};
         start_job(sync, argv, sync->mirror.keys.revision, variable);
         sync->state = CHECKING;
         free(script);
@@ -176,7 +176,7 @@ static bool has_job_succeeded(struct sync *sync, struct retry *retry, struct err
 
 static void finish_check(struct sync *sync)
 {
-    struct error error = {0};
+    struct error error = {};
     target_dir_end_check(&sync->dir);
     (void)error_set(&error, "the new files are not delivered: the check \"%.300s\" ",
                     sync->remote->delivery.check);
@@ -187,7 +187,7 @@ static void finish_check(struct sync *sync)
 
 static void finish_reload(struct sync *sync)
 {
-    struct error error = {0};
+    struct error error = {};
     (void)error_set(&error, "the reload \"%.300s\" ", sync->remote->child_argv[0]);
     if (!has_job_succeeded(sync, &sync->reload, &error)) {
         return;
@@ -211,7 +211,7 @@ static void step_mirror(struct sync *sync)
     }
     sync->needs_update = true;
     if (sync->mirror.is_changed &&
-        (sync->remote->delivery.check != NULL || sync->skipped.count > 0)) {
+        (sync->remote->delivery.check != nullptr || sync->skipped.count > 0)) {
         retry_hasten(&sync->update);
     }
     if (sync->mirror.is_changed && sync->has_delivered) {
@@ -259,7 +259,7 @@ static bool is_due(const struct sync *sync, uint64_t due_ms)
 static void maybe_reload(struct sync *sync)
 {
     if (is_due(sync, next_reload_ms(sync))) {
-        start_job(sync, sync->remote->child_argv, sync->revision, NULL);
+        start_job(sync, sync->remote->child_argv, sync->revision, nullptr);
         sync->state = RELOADING;
     }
 }
@@ -279,7 +279,7 @@ static void step(struct sync *sync)
     }
     if (is_due(sync, next_update_ms(sync))) {
         sync->first_change_ms = 0;
-        if (sync->remote->delivery.check != NULL) {
+        if (sync->remote->delivery.check != nullptr) {
             start_check(sync);
         } else {
             update(sync);
@@ -315,18 +315,18 @@ static void ignore_signal(int number)
 /* ---- arguments ---------------------------------------------------------------------- */
 
 const struct cli_option cli_sync_options[] = {
-    {"once", NULL, CLI_FIELD(struct remote, delivery.is_once),
+    {"once", nullptr, CLI_FIELD(struct remote, delivery.is_once),
      "update DIR, run RELOAD if it is due, and exit"},
     {"mode", "MODE", CLI_FIELD(struct remote, delivery.mode),
      "the permissions of the files, such as 644. Default: 600"},
     {"wait", "TIME", CLI_FIELD(struct remote, delivery.wait),
      "how long to wait for the first keys. Default: no limit,\n"
      "or 0s with --once"},
-    {"allow-empty", NULL, CLI_FIELD(struct remote, allows_empty),
+    {"allow-empty", nullptr, CLI_FIELD(struct remote, allows_empty),
      "remove the files if the prefix has no keys"},
-    {"skip-invalid", NULL, CLI_FIELD(struct remote, delivery.skips_invalid),
+    {"skip-invalid", nullptr, CLI_FIELD(struct remote, delivery.skips_invalid),
      "deliver the other keys if some cannot be files"},
-    {"keep-credentials", NULL, CLI_FIELD(struct remote, delivery.keeps_credentials),
+    {"keep-credentials", nullptr, CLI_FIELD(struct remote, delivery.keeps_credentials),
      "let RELOAD and the check inherit CONSENS_TOKEN,\n"
      "CONSENS_USER, CONSENS_PASSWORD and CONSENS_SECRET"},
     {"check", "COMMAND", CLI_FIELD(struct remote, delivery.check),
@@ -338,7 +338,7 @@ const struct cli_option cli_sync_options[] = {
     {"reload-timeout", "TIME", CLI_FIELD(struct remote, delivery.reload_timeout),
      "terminate a RELOAD or a check that runs longer;\n"
      "0s: never. Default: 1m"},
-    {0}};
+    {}};
 
 static bool check_arguments(const struct remote *remote)
 {
@@ -347,11 +347,11 @@ static bool check_arguments(const struct remote *remote)
                     remote->arguments.count == 0 ? "prefix" : "directory");
         return false;
     }
-    if (remote->child_argv != NULL && remote->child_argv[0] == NULL) {
+    if (remote->child_argv != nullptr && remote->child_argv[0] == nullptr) {
         log_message("consens sync: the command after -- is missing");
         return false;
     }
-    if (remote->delivery.check != NULL && remote->delivery.check[0] == '\0') {
+    if (remote->delivery.check != nullptr && remote->delivery.check[0] == '\0') {
         log_message(
             "consens sync: --check: the command is empty, and would accept any files");
         return false;
@@ -361,9 +361,9 @@ static bool check_arguments(const struct remote *remote)
 
 static bool read_mode(const char *text, mode_t *out_mode)
 {
-    char *end = NULL;
-    long mode = text != NULL ? strtol(text, &end, 8) : DEFAULT_MODE;
-    if ((end != NULL && *end != '\0') || mode < S_IRUSR || mode > 0777) {
+    char *end = nullptr;
+    long mode = text != nullptr ? strtol(text, &end, 8) : DEFAULT_MODE;
+    if ((end != nullptr && *end != '\0') || mode < S_IRUSR || mode > 0777) {
         log_message("consens sync: --mode: \"%.64s\" is invalid: expected octal "
                     "permissions from 400 to 777, such as 644",
                     text);
@@ -382,14 +382,14 @@ int cli_run_sync(struct remote *remote)
         .update = {.command = "sync", .pause_max_ms = PAUSE_MAX_MS},
         .reload = {.command = "sync", .pause_max_ms = RELOAD_PAUSE_MAX_MS},
         .code = CLI_CONTINUE};
-    struct error error = {0};
+    struct error error = {};
     if (!check_arguments(remote)) {
         return CLI_USAGE;
     }
     if (!target_dir_init(&sync.dir, remote->arguments.values[1], &error)) {
         return console_fail("sync", CLI_USAGE, &error);
     }
-    sync.dir.has_reload = remote->child_argv != NULL;
+    sync.dir.has_reload = remote->child_argv != nullptr;
     int code = read_mode(options->mode, &sync.dir.file_mode) &&
                        mirror_read_time(remote, "reload-timeout", options->reload_timeout,
                                         &sync.reload_ms) &&
@@ -405,7 +405,7 @@ int cli_run_sync(struct remote *remote)
                                     .prefix = sync.mirror.prefix,
                                     .is_allowed = options->skips_invalid};
     job_open(&sync.job);
-    (void)sigaction(SIGXFSZ, &(struct sigaction){.sa_handler = ignore_signal}, NULL);
+    (void)sigaction(SIGXFSZ, &(struct sigaction){.sa_handler = ignore_signal}, nullptr);
     code = run(&sync);
     mirror_close(&sync.mirror);
     target_dir_fini(&sync.dir);

@@ -129,7 +129,7 @@ static int open_directory(struct target_dir *dir)
     }
     int error = disk_tree_has(home->root, VERSION_STATE)
                     ? 0
-                    : disk_tree_each(home->root, refuse_entry, NULL);
+                    : disk_tree_each(home->root, refuse_entry, nullptr);
     error = error == 0 ? version_open_state(home) : error;
     error = error == 0 ? disk_tree_lock(home->state, &dir->lock) : error;
     return error == 0 && made == 0 ? note_mode(dir) : error;
@@ -190,7 +190,7 @@ static int link_name(void *context, const struct disk_tree_entry *entry)
     const struct tree_digest *new =
         tree_manifest_find(&update->current.manifest, entry->path);
     const struct version_name link = version_link_to(entry->name);
-    if (old != NULL && new != NULL && !tree_digest_equals(old, new)) {
+    if (old != nullptr && new != nullptr && !tree_digest_equals(old, new)) {
         return replace_link(home, entry->name, link.text);
     }
     bool is_there = symlinkat(link.text, home->root, entry->name) == 0 || errno == EEXIST;
@@ -202,9 +202,9 @@ static int unlink_name(void *context, const struct disk_tree_entry *entry)
 {
     const struct update *update = context;
     bool is_due = !S_ISDIR(entry->status.st_mode) &&
-                  tree_manifest_find(&update->current.manifest, entry->path) == NULL &&
+                  tree_manifest_find(&update->current.manifest, entry->path) == nullptr &&
                   !disk_tree_has(update->current.root, entry->name) &&
-                  (tree_manifest_find(&update->old.manifest, entry->path) != NULL ||
+                  (tree_manifest_find(&update->old.manifest, entry->path) != nullptr ||
                    version_is_linked(&update->dir->home, entry->name));
     return is_due && unlinkat(entry->parent, entry->name, 0) != 0 ? errno : 0;
 }
@@ -286,7 +286,7 @@ static uint64_t count_old_versions(const struct target_dir *dir, const struct tr
 static int follow_mode(const struct target_dir *dir)
 {
     mode_t wanted = disk_tree_directory_mode(dir->file_mode);
-    struct cs_buffer note = {0};
+    struct cs_buffer note = {};
     struct stat status;
     bool is_due = disk_tree_read_file(dir->home.state, "mode", 4, &note) &&
                   note.bytes == 4 && fstat(dir->home.root, &status) == 0 &&
@@ -336,7 +336,7 @@ static int
 survey(const struct update *update, const struct tree *tree, bool *out_is_missing)
 {
     struct target_dir *dir = update->dir;
-    struct error edited = {0};
+    struct error edited = {};
     char *path = dir->home.blocked;
     size_t edit_count = 0;
     for (size_t i = 0; i < tree->count; i++) {
@@ -347,12 +347,12 @@ survey(const struct update *update, const struct tree *tree, bool *out_is_missin
         (void)snprintf(path, PATH_MAX, "%.*s", (int)node->path.bytes,
                        (const char *)node->path.data);
         bool is_unlinked =
-            strchr(path, '/') == NULL && !version_is_linked(&dir->home, path);
+            strchr(path, '/') == nullptr && !version_is_linked(&dir->home, path);
         int parent = is_unlinked ? dir->home.root : update->current.root;
         if (fstatat(parent, path, &status, AT_SYMLINK_NOFOLLOW) != 0) {
             *out_is_missing = true;
         } else if (is_unlinked &&
-                   (old == NULL || node->is_directory || S_ISDIR(status.st_mode))) {
+                   (old == nullptr || node->is_directory || S_ISDIR(status.st_mode))) {
             return EEXIST;
         } else if (tree_digest_equals(old, &node->digest)) {
             const struct tree_digest found = disk_tree_digest(parent, path, node->path);
@@ -424,7 +424,7 @@ static void warn_of_excluded(const struct target_dir *dir)
 /* Without a setgid parent, a group other than root's was probably chosen on purpose. */
 static void warn_of_group(const struct target_dir *dir)
 {
-    struct stat parent = {0};
+    struct stat parent = {};
     (void)fstatat(dir->home.root, "..", &parent, 0);
     bool is_inherited = (parent.st_mode & S_ISGID) != 0;
     gid_t own = dir->home.rights.group;
@@ -506,7 +506,7 @@ write_check(struct target_dir *dir, const struct tree *tree, char out_path[PATH_
     int error = version_stage(&dir->home, tree, &(struct version){.root = -1});
     if (error == 0 &&
         (renameat(dir->home.state, VERSION_STAGED, dir->home.state, "check") != 0 ||
-         realpath(path, out_path) == NULL)) {
+         realpath(path, out_path) == nullptr)) {
         error = errno;
     }
     version_discard_stage(&dir->home);

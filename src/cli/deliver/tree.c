@@ -8,7 +8,7 @@
 
 static struct tree_digest pack_digest(struct cs_digest digest)
 {
-    struct tree_digest packed = {0};
+    struct tree_digest packed = {};
     store_u64(packed.bytes, digest.low);
     store_u64(packed.bytes + 8, digest.high);
     return packed;
@@ -27,7 +27,7 @@ struct tree_digest tree_digest_directory(struct cs_view path)
 
 bool tree_digest_equals(const struct tree_digest *left, const struct tree_digest *right)
 {
-    return left != NULL && right != NULL && memcmp(left, right, sizeof *left) == 0;
+    return left != nullptr && right != nullptr && memcmp(left, right, sizeof *left) == 0;
 }
 
 static struct tree_record record_of(struct cs_view path, struct tree_digest digest)
@@ -61,12 +61,12 @@ void tree_manifest_sort(struct cs_buffer *manifest)
 const struct tree_digest *tree_manifest_find(const struct cs_buffer *manifest,
                                              struct cs_view path)
 {
-    const struct tree_record wanted = record_of(path, (struct tree_digest){0});
+    const struct tree_record wanted = record_of(path, (struct tree_digest){});
     size_t count = manifest->bytes / sizeof wanted;
     const struct tree_record *found = count > 0 ? bsearch(&wanted, manifest->data, count,
                                                           sizeof wanted, compare_records)
-                                                : NULL;
-    return found != NULL ? &found->digest : NULL;
+                                                : nullptr;
+    return found != nullptr ? &found->digest : nullptr;
 }
 
 const char *tree_find_fault(const struct key_set_pair *pair)
@@ -76,7 +76,7 @@ const char *tree_find_fault(const struct key_set_pair *pair)
     if (key_set_names_folder(rest) && pair->value.bytes > 0) {
         return "it names a directory, which cannot have a value";
     }
-    if (memchr(rest.data, '\0', rest.bytes) != NULL) {
+    if (memchr(rest.data, '\0', rest.bytes) != nullptr) {
         return "a file name cannot contain a zero byte";
     }
     if (view_begins_with(rest, view_of_text(".."))) {
@@ -99,7 +99,7 @@ const char *tree_find_fault(const struct key_set_pair *pair)
             return "its path has more than 32 components";
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static void add_node(struct cs_buffer *nodes,
@@ -128,14 +128,14 @@ static void add_directories(struct cs_buffer *nodes,
 
 void tree_init(struct tree *tree, const struct key_set *keys, struct skipped *skipped)
 {
-    struct cs_buffer nodes = {0};
-    struct cs_buffer manifest = {0};
-    struct cs_view previous = {0};
+    struct cs_buffer nodes = {};
+    struct cs_buffer manifest = {};
+    struct cs_view previous = {};
     struct key_set_pair pair;
     skipped_begin(skipped);
     for (struct cs_view rest = view_of_buffer(&keys->pairs);
          key_set_take(&rest, &pair);) {
-        if (tree_find_fault(&pair) == NULL) {
+        if (tree_find_fault(&pair) == nullptr) {
             add_directories(&nodes, &manifest, pair.name, previous);
             previous = pair.name;
         }
@@ -147,10 +147,10 @@ void tree_init(struct tree *tree, const struct key_set *keys, struct skipped *sk
         const char *fault = tree_find_fault(&pair);
         const struct cs_buffer directories = {.data = manifest.data,
                                               .bytes = directories_bytes};
-        if (fault == NULL && tree_manifest_find(&directories, pair.name) != NULL) {
+        if (fault == nullptr && tree_manifest_find(&directories, pair.name) != nullptr) {
             fault = "other keys need a directory of that name";
         }
-        if (fault != NULL) {
+        if (fault != nullptr) {
             skipped_add(skipped, pair.name, fault);
         } else if (!key_set_names_folder(pair.name)) {
             const struct tree_node node = {.path = pair.name,

@@ -76,13 +76,13 @@ static const char *find_fault(const struct variable *variable,
     if (is_protected(name, rules)) {
         return "that variable can make a program run other code; permit it with --allow";
     }
-    if (memchr(value.data, '\0', value.bytes) != NULL) {
+    if (memchr(value.data, '\0', value.bytes) != nullptr) {
         return "a variable cannot hold a zero byte; deliver it with \"consens sync\"";
     }
     if (bytes_of(variable) > VARIABLE_BYTES_MAX) {
         return "a variable holds at most 128 KiB; deliver it with \"consens sync\"";
     }
-    return NULL;
+    return nullptr;
 }
 
 static int compare_ages(const void *left, const void *right)
@@ -107,9 +107,9 @@ static void mark_collisions(struct variable *all, size_t count)
     const char *taken = "";
     qsort(all, count, sizeof *all, compare_names);
     for (size_t i = 0; i < count; i++) {
-        if (all[i].fault == NULL && strcmp(all[i].name, taken) == 0) {
+        if (all[i].fault == nullptr && strcmp(all[i].name, taken) == 0) {
             all[i].fault = "an older key sets the same variable; delete one of them";
-        } else if (all[i].fault == NULL) {
+        } else if (all[i].fault == nullptr) {
             taken = all[i].name;
         }
     }
@@ -120,10 +120,10 @@ static void mark_excess(struct variable *all, size_t count, size_t space_bytes)
     qsort(all, count, sizeof *all, compare_ages);
     for (size_t i = 0; i < count; i++) {
         size_t bytes = bytes_of(&all[i]) + sizeof(char *);
-        if (all[i].fault == NULL && bytes > space_bytes) {
+        if (all[i].fault == nullptr && bytes > space_bytes) {
             all[i].fault = "the environment is full; deliver large values with "
                            "\"consens sync\"";
-        } else if (all[i].fault == NULL) {
+        } else if (all[i].fault == nullptr) {
             space_bytes -= bytes;
         }
     }
@@ -152,7 +152,7 @@ void variables_build(const struct key_set *keys,
     skipped_begin(skipped);
     out->bytes = 0;
     for (size_t i = 0; i < count; i++) {
-        if (all[i].fault != NULL) {
+        if (all[i].fault != nullptr) {
             skipped_add(skipped, all[i].pair.name, all[i].fault);
         } else {
             buffer_append(out, all[i].name, all[i].pair.name.bytes);
@@ -167,13 +167,13 @@ void variables_build(const struct key_set *keys,
 
 const char **variables_list(const struct cs_buffer *variables)
 {
-    struct cs_buffer list = {0};
-    const char *text = NULL;
+    struct cs_buffer list = {};
+    const char *text = nullptr;
     for (size_t at = 0; at < variables->bytes; at += strlen(text) + 1) {
         text = (const char *)variables->data + at;
         buffer_append(&list, &text, sizeof text);
     }
-    text = NULL;
+    text = nullptr;
     buffer_append(&list, &text, sizeof text);
     return (void *)list.data;
 }

@@ -112,7 +112,7 @@ void version_close(struct version *version)
 
 int version_write_manifest(const struct version_home *home, const struct version *version)
 {
-    struct cs_buffer content = {0};
+    struct cs_buffer content = {};
     buffer_append(&content, version->manifest.data, version->manifest.bytes);
     store_u64(buffer_extend(&content, sizeof version->permissions), version->permissions);
     int error = disk_tree_write_note(home->state, version_name_of(version->number).text,
@@ -211,7 +211,7 @@ static int carry_foreign(const struct writer *writer, const struct disk_tree_ent
                    : move(entry);
     }
     if (entry->counterpart < 0 ||
-        tree_manifest_find(writer->manifest, entry->path) != NULL) {
+        tree_manifest_find(writer->manifest, entry->path) != nullptr) {
         return block(writer, entry);
     }
     (void)link_to_counterpart(entry);
@@ -256,11 +256,11 @@ static int carry(void *context, const struct disk_tree_entry *entry)
     const struct tree_digest *new = tree_manifest_find(writer->manifest, entry->path);
     bool was_directory = tree_digest_equals(old, &as_directory);
     if (!S_ISDIR(entry->status.st_mode)) {
-        return old == NULL || was_directory   ? carry_foreign(writer, entry)
-               : tree_digest_equals(old, new) ? carry_unchanged(writer, entry, new)
-                                              : 0;
+        return old == nullptr || was_directory ? carry_foreign(writer, entry)
+               : tree_digest_equals(old, new)  ? carry_unchanged(writer, entry, new)
+                                               : 0;
     }
-    if (was_directory && new == NULL) { // it stays if it has foreign entries
+    if (was_directory && new == nullptr) { // it stays if it has foreign entries
         (void)make_directory(writer, entry->counterpart, entry->name);
     }
     return was_directory || tree_digest_equals(new, &as_directory)
@@ -272,7 +272,7 @@ static int leave_carried(void *context, const struct disk_tree_entry *entry)
 {
     struct writer *writer = context;
     bool is_kept = entry->counterpart >= 0 &&
-                   tree_manifest_find(writer->manifest, entry->path) == NULL &&
+                   tree_manifest_find(writer->manifest, entry->path) == nullptr &&
                    unlinkat(entry->counterpart, entry->name, AT_REMOVEDIR) != 0;
     return is_kept ? finish_directory(writer, entry->counterpart, entry->name) : 0;
 }
@@ -393,7 +393,7 @@ static bool substitute(struct waker *waker, const struct disk_tree_entry *entry)
     const struct disk_tree_rights rights = {status->st_mode &
                                                 waker->writer.home->rights.mode,
                                             status->st_uid, status->st_gid};
-    struct cs_buffer content = {0};
+    struct cs_buffer content = {};
     (void)unlinkat(waker->stage, "copy", 0);
     bool is_done = disk_tree_read_file(entry->parent, entry->name,
                                        CONSENS_VALUE_BYTES_MAX, &content) &&
@@ -411,12 +411,12 @@ static int wake(void *context, const struct disk_tree_entry *entry)
     struct stat counterpart;
     bool is_replaced =
         S_ISREG(status->st_mode) && (waker->is_last || status->st_nlink > 1) &&
-        tree_manifest_find(&waker->writer.base->manifest, entry->path) != NULL &&
+        tree_manifest_find(&waker->writer.base->manifest, entry->path) != nullptr &&
         (fstatat(entry->counterpart, entry->name, &counterpart, AT_SYMLINK_NOFOLLOW) !=
              0 ||
          counterpart.st_ino != status->st_ino);
     if (S_ISDIR(status->st_mode) || (is_replaced && !substitute(waker, entry))) {
-        (void)utimensat(entry->parent, entry->name, NULL, AT_SYMLINK_NOFOLLOW);
+        (void)utimensat(entry->parent, entry->name, nullptr, AT_SYMLINK_NOFOLLOW);
     }
     return S_ISDIR(status->st_mode) ? DISK_TREE_DESCEND : 0;
 }
@@ -431,10 +431,10 @@ void version_wake_watchers(struct version_home *home,
     int root = disk_tree_open(home->root, version_name_of(number).text);
     if (root >= 0 && fstat(root, &status) == 0) {
         struct waker waker = {writer, open_stage(home), number == old->number};
-        (void)disk_tree_walk(root, current->root, wake, NULL, &waker);
+        (void)disk_tree_walk(root, current->root, wake, nullptr, &waker);
         // The root's time tells when the version was replaced.
         const struct timespec times[] = {status.st_atim, status.st_mtim};
-        (void)futimens(root, waker.is_last ? NULL : times);
+        (void)futimens(root, waker.is_last ? nullptr : times);
         (void)close(waker.stage);
         version_discard_stage(home);
     }

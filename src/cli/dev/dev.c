@@ -44,9 +44,9 @@ static bool read_count(const struct cli_arguments *arguments, struct dev *dev)
     if (!cli_allow_arguments("dev", arguments, 1, "see \"consens help dev\"")) {
         return false;
     }
-    const char *text = arguments->count > 0 ? arguments->values[0] : NULL;
+    const char *text = arguments->count > 0 ? arguments->values[0] : nullptr;
     dev->given.count = text;
-    dev->count = text == NULL ? DEFAULT_NODES : read_number(text, SETTINGS_NODES_MAX);
+    dev->count = text == nullptr ? DEFAULT_NODES : read_number(text, SETTINGS_NODES_MAX);
     if (dev->count == 0) {
         log_message("consens dev: \"%s\" is not a number of nodes: use 1 to %d, as "
                     "in \"consens dev 3\"",
@@ -69,7 +69,7 @@ static bool read_port(const char *text, struct dev *dev)
 {
     uint32_t max =
         ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP - DEV_PORT_STEP * (find_last(dev) - 1);
-    uint32_t port = text == NULL ? DEV_DEFAULT_PORT : read_number(text, max);
+    uint32_t port = text == nullptr ? DEV_DEFAULT_PORT : read_number(text, max);
     if (port == 0 && !dev->chooses_ports) {
         log_message("consens dev: --port \"%s\" is invalid: expected 1 to %u, "
                     "because a cluster of %s needs ports up to BASE + %u; "
@@ -87,7 +87,7 @@ static bool read_fault(enum dev_fault fault, const char *text, struct dev *dev)
 {
     static const char *const NAMES[DEV_FAULTS] = {"kill", "pause", "partition",
                                                   "slow-disk"};
-    if (text == NULL) {
+    if (text == nullptr) {
         return true;
     }
     uint32_t number = read_number(text, find_last(dev));
@@ -119,11 +119,11 @@ static bool read_faults(struct dev *dev)
         if (!read_fault((enum dev_fault)i, dev->given.faults[i], dev)) {
             return false;
         }
-        if (dev->victims[i] != NULL) {
+        if (dev->victims[i] != nullptr) {
             dev->phase_ms = period_ms / 2;
         }
     }
-    if (dev->given.every != NULL && dev->phase_ms == 0) {
+    if (dev->given.every != nullptr && dev->phase_ms == 0) {
         log_message("consens dev: --every needs one of --kill, --pause, --partition "
                     "or --slow-disk");
         return false;
@@ -162,7 +162,7 @@ static int prepare(struct dev *dev)
     for (uint32_t i = 0; existing == 0 && i < dev->count; i++) {
         dev->nodes[i].origin = DEV_FOUNDER;
     }
-    if (existing != 0 && existing != dev->count && dev->given.count != NULL) {
+    if (existing != 0 && existing != dev->count && dev->given.count != nullptr) {
         (void)error_set(
             &why,
             "%s holds a cluster of %u, not %u; to resize it, run \"consens dev %u\" "
@@ -193,15 +193,15 @@ static bool make_temporary(struct dev *dev)
     char variable[ENVIRONMENT_TEXT_BYTES];
     const char *parent = environment_read("TMPDIR", variable);
     (void)snprintf(path, sizeof path, "%.4000s/consens-dev-XXXXXX",
-                   parent != NULL ? parent : "/tmp");
+                   parent != nullptr ? parent : "/tmp");
     dev->data = mkdtemp(path);
-    if (dev->data == NULL) {
-        struct error why = {0};
+    if (dev->data == nullptr) {
+        struct error why = {};
         (void)error_set(&why, "%s cannot be created: %s", path,
                         files_strerror(errno).text);
         dev_advise(dev, why.text, DEV_NEW_CLUSTER);
     }
-    return dev->data != NULL;
+    return dev->data != nullptr;
 }
 
 #define FIELD(name) CLI_FIELD(struct dev_options, name)
@@ -211,14 +211,14 @@ const struct cli_option cli_dev_options[] = {
      "HTTP port of n1; each further node adds 1000. A node's\n"
      "peer port is 10000 higher, its client port 20000.\n"
      "0 chooses free ports, and prints them as a line of JSON"},
-    {"etcd", NULL, FIELD(has_etcd),
+    {"etcd", nullptr, FIELD(has_etcd),
      "also serve etcd's v3 API: n1 on port 2379, n2 on 2479, and\n"
      "so on. With another BASE, on each node's HTTP port + 1"},
     {"durability", "MODE", FIELD(durability), "sync (default), interval:TIME or none"},
     {"log-level", "LEVEL", FIELD(log_level),
      "error, warn, info or debug. Default: info, but a terminal\n"
      "gets only errors and unexpected warnings"},
-    {"adopt", NULL, FIELD(adopts), "accept data that was copied from elsewhere"},
+    {"adopt", nullptr, FIELD(adopts), "accept data that was copied from elsewhere"},
     {.help =
          "\n"
          "Each fault affects one node (1 to N) during the second half of every period.\n"
@@ -230,24 +230,24 @@ const struct cli_option cli_dev_options[] = {
     {"slow-disk", "NODE", FIELD(faults[DEV_SLOW_DISK]),
      "delay each sync of its log by 200 ms"},
     {"every", "TIME", FIELD(every), "the period, 1s to 1h. Default: 10s"},
-    {0},
+    {},
 };
 
 int cli_run_dev(int argc, char **argv)
 {
     static struct dev dev; // the settings of seven nodes are too large for the stack
-    dev = (struct dev){0};
-    struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, cli_dev_options, &dev.given, NULL, &arguments);
+    dev = (struct dev){};
+    struct cli_arguments arguments = {};
+    int code = cli_parse(argc, argv, cli_dev_options, &dev.given, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
     if (!read_count(&arguments, &dev)) {
         return CLI_USAGE;
     }
-    dev.data = dev.given.data != NULL ? dev.given.data : "./consens-dev";
-    dev.chooses_ports = dev.given.port != NULL && strcmp(dev.given.port, "0") == 0;
-    dev.is_temporary = dev.chooses_ports && dev.given.data == NULL;
+    dev.data = dev.given.data != nullptr ? dev.given.data : "./consens-dev";
+    dev.chooses_ports = dev.given.port != nullptr && strcmp(dev.given.port, "0") == 0;
+    dev.is_temporary = dev.chooses_ports && dev.given.data == nullptr;
     if (dev.is_temporary && !make_temporary(&dev)) {
         return CLI_UNUSABLE;
     }

@@ -69,7 +69,7 @@ static int try_directory(const char *path, uint32_t needed_mib, struct error *ou
 static uint32_t mib_for(const struct dev *dev, uint32_t new_count)
 {
     const char *mode = dev->given.durability;
-    bool is_sparse = mode != NULL && strcmp(mode, "none") == 0;
+    bool is_sparse = mode != nullptr && strcmp(mode, "none") == 0;
     return new_count == 0 ? 0 : is_sparse ? 1 : NODE_MIB * (new_count - 1) + SEGMENT_MIB;
 }
 
@@ -97,7 +97,8 @@ static const char *find_directory(const struct dev *dev, char out[DEV_PATH_BYTES
     const char *parents[] = {".", getenv("HOME"), getenv("TMPDIR"), "/var/tmp", "/tmp"};
     struct error unused;
     for (size_t i = 0; i < sizeof parents / sizeof parents[0]; i++) {
-        for (int n = 2; parents[i] != NULL && parents[i][0] != '\0' && n <= TRIES; n++) {
+        for (int n = 2; parents[i] != nullptr && parents[i][0] != '\0' && n <= TRIES;
+             n++) {
             (void)snprintf(out, DEV_PATH_BYTES, "%s/consens-dev-%d", parents[i], n);
             if (access(out, F_OK) == 0) {
                 continue;
@@ -108,7 +109,7 @@ static const char *find_directory(const struct dev *dev, char out[DEV_PATH_BYTES
             break;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* The first base from the present one on that is free for the nodes, or 0. */
@@ -133,7 +134,7 @@ static uint32_t find_base(const struct dev *dev, uint32_t node_count)
 /* Appends nothing for NULL. */
 static void add_value(struct error *out, const char *before, const char *value)
 {
-    if (value != NULL) {
+    if (value != nullptr) {
         error_add(out, "%s", before);
         shell_command_add_word(out, value, DEV_PLAIN);
     }
@@ -151,7 +152,7 @@ static void
 add_command(struct error *out, const struct dev_options *given, const char *temporary)
 {
     const char *make = getenv("DEV_MAKE_COMMAND");
-    if (make != NULL) {
+    if (make != nullptr) {
         error_add(out, "%s", make);
         add_value(out, " PORT=", given->port);
         add_value(out, " DATA=", given->data);
@@ -159,15 +160,16 @@ add_command(struct error *out, const struct dev_options *given, const char *temp
         return;
     }
     add_value(out, "TMPDIR=", temporary);
-    error_add(out, "%s", temporary != NULL ? " " : "");
+    error_add(out, "%s", temporary != nullptr ? " " : "");
     dev_add_program(out);
     error_add(out, " dev");
     add_value(out, " ", given->count);
     for (const struct cli_option *row = cli_dev_options; cli_is_row(row); row++) {
         const void *field = (const char *)given + row->offset;
-        const char *value = row->kind == CLI_VALUE ? *(const char *const *)field : NULL;
-        if (row->name != NULL &&
-            (row->kind == CLI_FLAG ? *(const bool *)field : value != NULL)) {
+        const char *value =
+            row->kind == CLI_VALUE ? *(const char *const *)field : nullptr;
+        if (row->name != nullptr &&
+            (row->kind == CLI_FLAG ? *(const bool *)field : value != nullptr)) {
             error_add(out, " --%s", row->name);
             add_value(out, " ", value);
         }
@@ -186,13 +188,13 @@ void dev_advise(const struct dev *dev, const char *why, uint32_t node_count)
     (void)snprintf(port, sizeof port, "%u", base);
     given.port = dev->chooses_ports || base == dev->nodes[0].port ? given.port : port;
     given.data = is_new && !dev->is_temporary ? path : given.data;
-    if (parent == NULL || (base == 0 && !dev->chooses_ports)) {
+    if (parent == nullptr || (base == 0 && !dev->chooses_ports)) {
         log_message("consens dev: %s. No other %s was found", why,
-                    parent == NULL ? "usable directory" : "range of free ports");
+                    parent == nullptr ? "usable directory" : "range of free ports");
         return;
     }
-    struct error command = {0};
-    add_command(&command, &given, is_new && dev->is_temporary ? parent : NULL);
+    struct error command = {};
+    add_command(&command, &given, is_new && dev->is_temporary ? parent : nullptr);
     log_message("consens dev: %s. To %s, run:", why,
                 is_new ? "start a new cluster in another directory" : "use other ports");
     log_message("  %s", command.text);

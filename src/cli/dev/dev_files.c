@@ -112,15 +112,15 @@ static bool read_config(struct dev *dev, struct error *out_error)
 {
     char line[LINE_BYTES] = "";
     FILE *file = fopen(dev->config, "re");
-    if (file == NULL) {
+    if (file == nullptr) {
         return errno == ENOENT || errno == ENOTDIR ||
                error_set(out_error, "%s cannot be read: %s", dev->config,
                          files_strerror(errno).text);
     }
-    bool is_ours = fgets(line, sizeof line, file) == NULL ||
-                   (line[0] == '#' && strstr(line, "`consens dev`") != NULL);
+    bool is_ours = fgets(line, sizeof line, file) == nullptr ||
+                   (line[0] == '#' && strstr(line, "`consens dev`") != nullptr);
     while (is_ours && feof(file) == 0 && ferror(file) == 0 &&
-           fgets(line, sizeof line, file) != NULL) {
+           fgets(line, sizeof line, file) != nullptr) {
         take_line(dev, line);
     }
     (void)fclose(file);
@@ -146,7 +146,7 @@ int dev_read_members(struct dev *dev, struct error *out_error)
 bool dev_fits_file(const char *path)
 {
     char whole[PATH_MAX] = "";
-    bool fits = realpath(path, whole) != NULL &&
+    bool fits = realpath(path, whole) != nullptr &&
                 strlen(whole) + strlen("    data = ''") <= ZPL_LINE_BYTES_MAX;
     for (const char *at = whole; *at != '\0'; at++) {
         fits = fits && *at != '"' && iscntrl((unsigned char)*at) == 0;
@@ -160,7 +160,7 @@ static bool write_config(const struct dev *dev, const char *directory)
     char path[DEV_PATH_BYTES + 8];
     (void)snprintf(path, sizeof path, "%s.new", dev->config);
     FILE *file = fopen(path, "we");
-    if (file == NULL) {
+    if (file == nullptr) {
         return false;
     }
     (void)fputs("# Overwritten by each start of `consens dev`. To run a single node:\n"
@@ -196,11 +196,11 @@ static bool write_config(const struct dev *dev, const char *directory)
 static const struct dev_node *choose_contact(const struct dev *dev,
                                              const struct dev_node *node)
 {
-    const struct dev_node *best = NULL;
+    const struct dev_node *best = nullptr;
     for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
         const struct dev_node *other = &dev->nodes[i];
         if (other != node && other->origin != DEV_ABSENT &&
-            (best == NULL || (best->pid == 0 && other->pid > 0))) {
+            (best == nullptr || (best->pid == 0 && other->pid > 0))) {
             best = other;
         }
     }
@@ -210,14 +210,14 @@ static const struct dev_node *choose_contact(const struct dev *dev,
 static bool load_settings(const struct dev *dev, struct dev_node *node)
 {
     char url[32];
-    struct error error = {0};
+    struct error error = {};
     struct settings_source source = {.file = dev->config,
                                      .node = node->name,
                                      .log_level = dev->given.log_level,
                                      .durability = dev->given.durability,
                                      .is_adopt = dev->given.adopts};
     const struct dev_node *contact = choose_contact(dev, node);
-    if (node->origin != DEV_FOUNDER && contact != NULL) {
+    if (node->origin != DEV_FOUNDER && contact != nullptr) {
         (void)snprintf(url, sizeof url, "http://127.0.0.1:%u", contact->port);
         source.join = url;
         source.is_replica = node->origin == DEV_ADDED_REPLICA;
@@ -235,7 +235,7 @@ void dev_write_pid(const struct dev *dev, const struct dev_node *node)
     char path[DEV_PATH_BYTES];
     (void)snprintf(path, sizeof path, "%s/%s.pid", dev->data, node->name);
     FILE *file = fopen(path, "we");
-    if (file != NULL) {
+    if (file != nullptr) {
         if (node->pid > 0) {
             (void)fprintf(file, "%ld\n", (long)node->pid);
         }
@@ -251,7 +251,7 @@ int dev_write_members(struct dev *dev)
         return CLI_UNUSABLE;
     }
     char directory[PATH_MAX];
-    if (realpath(dev->data, directory) == NULL || !write_config(dev, directory)) {
+    if (realpath(dev->data, directory) == nullptr || !write_config(dev, directory)) {
         log_message("consens dev: %s cannot be written: %s", dev->config,
                     files_strerror(errno).text);
         return CLI_UNUSABLE;
@@ -272,7 +272,7 @@ void dev_drop_member(struct dev *dev, struct dev_node *node)
     node->origin = DEV_ABSENT;
     (void)dev_write_members(dev); // first, or the next start could find the node empty
     (void)snprintf(aside, sizeof aside, "%s.removed-XXXXXX", directory);
-    if (mkdtemp(aside) == NULL || rename(directory, aside) != 0) {
+    if (mkdtemp(aside) == nullptr || rename(directory, aside) != 0) {
         log_message("consens dev: %s cannot be moved aside: %s; delete it before you add "
                     "a node",
                     directory, files_strerror(errno).text);

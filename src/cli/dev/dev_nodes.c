@@ -37,7 +37,7 @@ enum {
 
 bool dev_node_init(struct dev_node *node)
 {
-    void *page = mmap(NULL, sizeof *node->faults, PROT_READ | PROT_WRITE,
+    void *page = mmap(nullptr, sizeof *node->faults, PROT_READ | PROT_WRITE,
                       // cppcheck-suppress invalidFunctionArg ; -1 is right here
                       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     node->output = -1;
@@ -53,7 +53,7 @@ void dev_node_fini(struct dev_node *node)
     if (node->output >= 0) {
         (void)close(node->output);
     }
-    if (node->faults != NULL) {
+    if (node->faults != nullptr) {
         (void)munmap(node->faults, sizeof *node->faults);
     }
     buffer_fini(&node->line);
@@ -72,7 +72,7 @@ run_child(struct dev_node *node, pid_t parent, int output, const sigset_t *mask)
     CHECK(dup2(null_input, STDIN_FILENO) >= 0);
     CHECK(dup2(output, STDOUT_FILENO) >= 0);
     CHECK(dup2(output, STDERR_FILENO) >= 0);
-    CHECK(pthread_sigmask(SIG_SETMASK, mask, NULL) == 0);
+    CHECK(pthread_sigmask(SIG_SETMASK, mask, nullptr) == 0);
     node->settings.faults = node->faults;
     int code = server_run(&node->settings, RELEASE_VERSION);
     // The node's threads have ended. NOLINTNEXTLINE(concurrency-mt-unsafe)
@@ -85,7 +85,7 @@ bool dev_node_start(struct dev_node *node, const sigset_t *mask)
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return false;
     }
-    (void)fflush(NULL); // the child would print buffered output again
+    (void)fflush(nullptr); // the child would print buffered output again
     pid_t parent = getpid();
     pid_t pid = fork();
     if (pid == 0) {
@@ -112,18 +112,19 @@ bool dev_node_start(struct dev_node *node, const sigset_t *mask)
 
 pid_t dev_start_member_command(char *config, char *word, char *name)
 {
-    (void)fflush(NULL);
+    (void)fflush(nullptr);
     pid_t pid = fork();
     if (pid != 0) {
         return pid;
     }
-    char *words[] = {(char[]){"member"}, (char[]){"--config"}, config, word, name, NULL};
+    char *words[] = {
+        (char[]){"member"}, (char[]){"--config"}, config, word, name, nullptr};
     const struct cli_command member = {.run_client = cli_run_member};
     CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
     // The variables are meant for another cluster.
     // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
     (void)clearenv();
-    int code = cli_run_client(&member, name != NULL ? 5 : 4, words);
+    int code = cli_run_client(&member, name != nullptr ? 5 : 4, words);
     exit(console_flush(code));
     // NOLINTEND(concurrency-mt-unsafe)
 }
@@ -173,8 +174,8 @@ void dev_node_print(struct dev_node *node)
             (void)close(node->output);
             node->output = -1;
         }
-        const uint8_t *end = NULL;
-        while ((end = memchr(line->data, '\n', line->bytes)) != NULL) {
+        const uint8_t *end = nullptr;
+        while ((end = memchr(line->data, '\n', line->bytes)) != nullptr) {
             print_line(node, (size_t)(end - line->data));
             size_t taken = (size_t)(end - line->data) + 1;
             memmove(line->data, line->data + taken, line->bytes - taken);

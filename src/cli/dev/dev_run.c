@@ -123,11 +123,11 @@ static void print_json(const struct dev *dev)
 static void warn_of_proxy(void)
 {
     // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
-    const char *exempt = getenv(getenv("no_proxy") != NULL ? "no_proxy" : "NO_PROXY");
-    if ((getenv("http_proxy") != NULL || getenv("all_proxy") != NULL ||
-         getenv("ALL_PROXY") != NULL) &&
-        (exempt == NULL ||
-         (strstr(exempt, "localhost") == NULL && strcmp(exempt, "*") != 0))) {
+    const char *exempt = getenv(getenv("no_proxy") != nullptr ? "no_proxy" : "NO_PROXY");
+    if ((getenv("http_proxy") != nullptr || getenv("all_proxy") != nullptr ||
+         getenv("ALL_PROXY") != nullptr) &&
+        (exempt == nullptr ||
+         (strstr(exempt, "localhost") == nullptr && strcmp(exempt, "*") != 0))) {
         log_message("consens dev: curl would send these requests to your proxy. In its "
                     "terminal, first run:");
         log_message("  export no_proxy=\"localhost,127.0.0.1,${no_proxy:-$NO_PROXY}\"");
@@ -175,7 +175,7 @@ static uint32_t count_running(const struct dev *dev)
 
 static bool has_ended(const struct run *run)
 {
-    bool will_restart = run->is_faulty && run->dev->victims[DEV_KILL] != NULL;
+    bool will_restart = run->is_faulty && run->dev->victims[DEV_KILL] != nullptr;
     bool may_end = run->state == STOPPING || (run->state == SERVING && !will_restart);
     return may_end && count_running(run->dev) == 0;
 }
@@ -209,7 +209,7 @@ static void drop_node(struct run *run, struct dev_node *node)
 {
     struct dev *dev = run->dev;
     for (int i = 0; i < DEV_FAULTS; i++) {
-        dev->victims[i] = dev->victims[i] == node ? NULL : dev->victims[i];
+        dev->victims[i] = dev->victims[i] == node ? nullptr : dev->victims[i];
     }
     atomic_store(&node->faults->is_isolated, false);
     atomic_store(&node->faults->sync_delay_ms, 0);
@@ -227,7 +227,7 @@ static void handle_exit(struct run *run, const struct dev_node *node, int status
     bool is_signal = WIFSIGNALED(status);
     int number = is_signal ? WTERMSIG(status) : WEXITSTATUS(status);
     const char *how = is_signal ? "was killed by signal" : "exited with code";
-    struct error command = {0};
+    struct error command = {};
     // A node that has not set up its signal handling yet dies of the SIGTERM.
     if (run->state == STOPPING && (number == 0 || (is_signal && number == SIGTERM))) {
         return;
@@ -279,7 +279,7 @@ static void watch_nodes(struct run *run)
             handle_exit(run, node, status);
         }
     }
-    if (run->command_pid > 0 && waitpid(run->command_pid, NULL, WNOHANG) != 0) {
+    if (run->command_pid > 0 && waitpid(run->command_pid, nullptr, WNOHANG) != 0) {
         run->command_pid = 0;
     }
 }
@@ -299,7 +299,7 @@ static void add_node(struct run *run, enum dev_origin origin)
     }
     struct error why;
     if (!dev_claim_ports(dev, node, &why)) {
-        dev->given.count = NULL; // the members may have changed
+        dev->given.count = nullptr; // the members may have changed
         error_add(&why, ", so this cluster must be restarted to grow");
         dev_advise(dev, why.text, SETTINGS_NODES_MAX);
         return;
@@ -318,19 +318,19 @@ static void add_node(struct run *run, enum dev_origin origin)
 static void run_command(struct run *run, char *line)
 {
     static const char SPACES[] = " \t\r";
-    char *rest = NULL;
+    char *rest = nullptr;
     char *word = strtok_r(line, SPACES, &rest);
-    char *name = word != NULL ? strtok_r(NULL, SPACES, &rest) : NULL;
-    if (word == NULL) {
+    char *name = word != nullptr ? strtok_r(nullptr, SPACES, &rest) : nullptr;
+    if (word == nullptr) {
         return;
     }
-    bool is_short = name == NULL || strtok_r(NULL, SPACES, &rest) == NULL;
+    bool is_short = name == nullptr || strtok_r(nullptr, SPACES, &rest) == nullptr;
     bool is_change = strcmp(word, "rm") == 0 || strcmp(word, "promote") == 0 ||
                      strcmp(word, "demote") == 0;
     if (is_short && strcmp(word, "add") == 0 &&
-        (name == NULL || strcmp(name, "replica") == 0)) {
-        add_node(run, name == NULL ? DEV_ADDED : DEV_ADDED_REPLICA);
-    } else if (is_short && (name != NULL ? is_change : strcmp(word, "ls") == 0)) {
+        (name == nullptr || strcmp(name, "replica") == 0)) {
+        add_node(run, name == nullptr ? DEV_ADDED : DEV_ADDED_REPLICA);
+    } else if (is_short && (name != nullptr ? is_change : strcmp(word, "ls") == 0)) {
         run->command_pid = dev_start_member_command(run->dev->config, word, name);
         if (run->command_pid < 0) {
             report(run, "%s cannot be run: %s", word, files_strerror(errno).text);
@@ -393,22 +393,22 @@ static void inject_faults(struct run *run)
 {
     struct dev_node *const *victims = run->dev->victims;
     double seconds = (double)run->dev->phase_ms / 1000;
-    if (victims[DEV_KILL] != NULL) {
+    if (victims[DEV_KILL] != nullptr) {
         report(run, "kill -9 %s; it restarts in %.3g s", victims[DEV_KILL]->name,
                seconds);
         dev_node_signal(victims[DEV_KILL], SIGKILL);
     }
-    if (victims[DEV_PAUSE] != NULL) {
+    if (victims[DEV_PAUSE] != nullptr) {
         report(run, "%s is paused for %.3g s (SIGSTOP)", victims[DEV_PAUSE]->name,
                seconds);
         dev_node_signal(victims[DEV_PAUSE], SIGSTOP);
     }
-    if (victims[DEV_PARTITION] != NULL) {
+    if (victims[DEV_PARTITION] != nullptr) {
         report(run, "%s is partitioned from the other nodes for %.3g s",
                victims[DEV_PARTITION]->name, seconds);
         atomic_store(&victims[DEV_PARTITION]->faults->is_isolated, true);
     }
-    if (victims[DEV_SLOW_DISK] != NULL) {
+    if (victims[DEV_SLOW_DISK] != nullptr) {
         report(run, "%s has a slow disk for %.3g s: each sync takes %d ms longer",
                victims[DEV_SLOW_DISK]->name, seconds, SLOW_SYNC_MS);
         atomic_store(&victims[DEV_SLOW_DISK]->faults->sync_delay_ms, SLOW_SYNC_MS);
@@ -419,19 +419,19 @@ static void clear_faults(struct run *run)
 {
     struct dev_node *const *victims = run->dev->victims;
     struct dev_node *killed = victims[DEV_KILL];
-    if (killed != NULL && killed->pid == 0) {
+    if (killed != nullptr && killed->pid == 0) {
         start_node(run, killed);
         report(run, "%s is restarted, pid %ld", killed->name, (long)killed->pid);
     }
-    if (victims[DEV_PAUSE] != NULL) {
+    if (victims[DEV_PAUSE] != nullptr) {
         report(run, "%s is resumed (SIGCONT)", victims[DEV_PAUSE]->name);
         dev_node_signal(victims[DEV_PAUSE], SIGCONT);
     }
-    if (victims[DEV_PARTITION] != NULL) {
+    if (victims[DEV_PARTITION] != nullptr) {
         report(run, "%s is reconnected", victims[DEV_PARTITION]->name);
         atomic_store(&victims[DEV_PARTITION]->faults->is_isolated, false);
     }
-    if (victims[DEV_SLOW_DISK] != NULL) {
+    if (victims[DEV_SLOW_DISK] != nullptr) {
         report(run, "%s has a fast disk again", victims[DEV_SLOW_DISK]->name);
         atomic_store(&victims[DEV_SLOW_DISK]->faults->sync_delay_ms, 0);
     }
@@ -452,9 +452,9 @@ static bool begin(struct run *run)
     run->signals = signalfd(-1, &mask, SFD_NONBLOCK | SFD_CLOEXEC);
     bool is_ready = run->signals >= 0;
     // No other thread exists. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    bool has_reader = terminal_is(stderr) || getenv("DEV_MAKE_COMMAND") != NULL;
+    bool has_reader = terminal_is(stderr) || getenv("DEV_MAKE_COMMAND") != nullptr;
     for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
-        dev->nodes[i].is_brief = has_reader && dev->given.log_level == NULL;
+        dev->nodes[i].is_brief = has_reader && dev->given.log_level == nullptr;
         is_ready = dev_node_init(&dev->nodes[i]) && is_ready;
     }
     if (!is_ready) {

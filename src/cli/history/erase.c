@@ -13,9 +13,9 @@ static bool never_suffices(const struct consens_answer *answer)
 static void await_nodes(struct history_walk *walk)
 {
     consens_request_t *request = walk_request_key(walk, OP_HEAD, 0);
-    consens_future_t *unused = NULL;
+    consens_future_t *unused = nullptr;
     (void)cluster_query_ask(&walk->query, request, never_suffices, &unused,
-                            &(struct endpoint){0});
+                            &(struct endpoint){});
     consens_request_destroy(&request);
 }
 

@@ -22,15 +22,15 @@ enum {
 };
 
 const struct cli_option cli_history_options[] = {
-    {"prefix", NULL, CLI_FIELD(struct remote, is_prefix),
+    {"prefix", nullptr, CLI_FIELD(struct remote, is_prefix),
      .help = "list the writes to all keys that begin with KEY"},
     {"since", "TIME", CLI_FIELD(struct remote, since),
      .help = "with --prefix: only from this time on, such as 09:00 or 24h"},
     {"limit", "N", CLI_FIELD(struct remote, values[OPTION_LIMIT]),
      .help = "only the latest N changes; with --prefix, 1000 by default"},
-    {"users", NULL, CLI_FIELD(struct remote, shows_users),
+    {"users", nullptr, CLI_FIELD(struct remote, shows_users),
      .help = "print who made each change, also into a pipe"},
-    {0},
+    {},
 };
 
 /* `read` has the value of a put. */
@@ -54,11 +54,11 @@ static void print_change(struct history_walk *walk,
     } else {
         text_append(line, is_put ? "\t" : "");
         const struct cs_view shown =
-            walk->table.heading != NULL ? terminal_fit(value, VALUE_COLUMNS) : value;
+            walk->table.heading != nullptr ? terminal_fit(value, VALUE_COLUMNS) : value;
         escape_append(line, shown);
         text_append(line, shown.bytes < value.bytes ? "... (--json shows all)\n" : "\n");
     }
-    if (walk->table.heading == NULL || line->bytes >= PAGE_BYTES) {
+    if (walk->table.heading == nullptr || line->bytes >= PAGE_BYTES) {
         table_print(&walk->table);
     }
 }
@@ -150,11 +150,11 @@ static int print_changes(struct history_walk *walk, uint64_t limit)
 static bool read_since(const char *text, uint64_t *out_s, struct error *out_error)
 {
     const uint64_t now_s = clock_wall_us() / 1000000;
-    struct error midnight = {0};
+    struct error midnight = {};
     error_add(&midnight, "%s 00:00", text);
     return local_time_parse(text, now_s, out_s, out_error) ||
            (text[0] != '\0' &&
-            local_time_parse(midnight.text, now_s, out_s, &(struct error){0}));
+            local_time_parse(midnight.text, now_s, out_s, &(struct error){}));
 }
 
 int cli_run_history(struct remote *remote)
@@ -164,7 +164,8 @@ int cli_run_history(struct remote *remote)
                                      .max = remote->is_prefix ? WRITES_MAX : INT64_MAX};
     uint64_t limit = remote->is_prefix ? WRITES_DEFAULT : UINT64_MAX;
     uint64_t timeout_ms = 0;
-    if (remote->arguments.count != 1 || (remote->since != NULL && !remote->is_prefix)) {
+    if (remote->arguments.count != 1 ||
+        (remote->since != nullptr && !remote->is_prefix)) {
         log_message(
             "consens history: name one key: consens history KEY, or one prefix: consens "
             "history --prefix PREFIX [--since TIME]");
@@ -183,8 +184,8 @@ int cli_run_history(struct remote *remote)
             table_of(remote->is_prefix ? "REVISION\tTIME\tAGE\tEVENT\t!USER\tKEYS"
                                        : "REVISION\tTIME\tAGE\tEVENT\t!USER\tVALUE");
     }
-    struct error error = {0};
-    if (remote->since != NULL && !read_since(remote->since, &walk.since_s, &error)) {
+    struct error error = {};
+    if (remote->since != nullptr && !read_since(remote->since, &walk.since_s, &error)) {
         log_message("consens history: --since: \"%.64s\" %s", remote->since, error.text);
         return CLI_USAGE;
     }

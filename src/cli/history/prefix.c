@@ -29,7 +29,7 @@ static int find_start(struct history_walk *walk)
     consens_future_t *future = consens_send(query->client, request);
     if (!cluster_query_is_readable(consens_future_get(future))) {
         (void)cluster_query_ask(query, request, cluster_query_is_readable, &future,
-                                &(struct endpoint){0});
+                                &(struct endpoint){});
     }
     const struct consens_answer *answer = consens_future_get(future);
     walk->start = cluster_query_is_readable(answer) ? answer->revision : 0;
@@ -58,7 +58,7 @@ static int take_page(void *context, const struct consens_answer *page)
 static int collect_last_writes(struct history_walk *walk)
 {
     struct remote remote = *walk->remote;
-    remote.values[OPTION_REVISION] = walk->oldest == 1 ? "1" : NULL;
+    remote.values[OPTION_REVISION] = walk->oldest == 1 ? "1" : nullptr;
     const struct key_scan scan = {remote.arguments.values[0], .is_keys_only = true,
                                   .wants_users = true, .visit = take_page,
                                   .context = walk};
@@ -74,13 +74,13 @@ static void print_write(struct history_walk *walk, const struct prefix_write *wr
         json_put_u64(&json, "count", write->key_count);
         json_open_array(&json, "keys");
         for (size_t i = 0; i < shown; i++) {
-            json_put_bytes(&json, NULL, view_of_buffer(&write->keys[i]));
+            json_put_bytes(&json, nullptr, view_of_buffer(&write->keys[i]));
         }
         json_close_array(&json);
         json_close_line(&json);
         return;
     }
-    const bool is_piped = walk->table.heading == NULL;
+    const bool is_piped = walk->table.heading == nullptr;
     const char *separator = "\t";
     if (is_piped || shown > 1) {
         text_format(line, "\t%s", plural_of(write->key_count, "key").text);
@@ -136,7 +136,8 @@ static void explain_groups(const struct history_walk *walk)
                 is_exact ? "" : "the last backup ", write->revision,
                 write->time_s != 0 ? local_time_format(write->time_s).text
                                    : "time unknown");
-            const struct hint hint = {.backup = is_exact ? NULL : HINTS_BACKUP_DIRECTORY,
+            const struct hint hint = {.backup =
+                                          is_exact ? nullptr : HINTS_BACKUP_DIRECTORY,
                                       .time_s = is_exact ? 0 : write->time_s,
                                       .revision = write->revision - 1};
             hints_print(walk->remote, hint);

@@ -26,7 +26,7 @@ consens_request_t *
 walk_request_key(const struct history_walk *walk, uint32_t operation, uint64_t revision)
 {
     consens_request_t *request =
-        request_of(operation, walk->key.data, walk->key.bytes, NULL, 0);
+        request_of(operation, walk->key.data, walk->key.bytes, nullptr, 0);
     request->base.past.revision = revision;
     (void)remote_set_options(walk->remote, request); // cli_run_history() has checked them
     if (operation == OP_LIST) {
@@ -47,7 +47,7 @@ uint64_t walk_find_time(struct history_walk *walk, uint64_t revision)
     consens_future_t *future = consens_send(walk->query.client, request);
     if (!has_time(consens_future_get(future))) {
         (void)cluster_query_ask(&walk->query, request, has_time, &future,
-                                &(struct endpoint){0});
+                                &(struct endpoint){});
     }
     uint64_t time_s = consens_future_get(future)->time_s;
     consens_future_destroy(&future);
@@ -129,7 +129,7 @@ void walk_drop_writes(struct history_walk *walk, size_t kept_count)
 
 void walk_set_user(struct prefix_write *write, const char *user)
 {
-    (void)snprintf(write->user, sizeof write->user, "%s", user != NULL ? user : "");
+    (void)snprintf(write->user, sizeof write->user, "%s", user != nullptr ? user : "");
 }
 
 void walk_add_key(struct history_walk *walk,
@@ -232,8 +232,9 @@ int walk_collect(struct history_walk *walk)
     uint64_t share = 1;
     int code = CLI_OK;
     walk_drop_writes(walk, 0);
-    walk->writes = walk->writes != NULL ? walk->writes
-                                        : alloc_zeroed(writes_max, sizeof *walk->writes);
+    walk->writes = walk->writes != nullptr
+                       ? walk->writes
+                       : alloc_zeroed(writes_max, sizeof *walk->writes);
     walk->oldest = larger(smaller(find_oldest(walk), high), walk->start);
     while (code == CLI_OK && high > walk->oldest && walk->write_count < writes_max) {
         const size_t known_count = walk->write_count;
@@ -273,9 +274,9 @@ struct json walk_begin_line(struct history_walk *walk, const struct prefix_write
     const struct timestamp time = local_time_format(write->time_s);
     struct json json = json_over(&walk->table.rows);
     if (walk->remote->is_json) {
-        json_open_object(&json, NULL);
+        json_open_object(&json, nullptr);
         json_put_u64(&json, "revision", write->revision);
-        json_put_text(&json, "time", write->time_s != 0 ? time.text : NULL);
+        json_put_text(&json, "time", write->time_s != 0 ? time.text : nullptr);
         json_put_text(&json, "event", write->event);
         if (write->user[0] != '\0') {
             json_put_bytes(&json, "user", view_of_text(write->user));
@@ -283,13 +284,13 @@ struct json walk_begin_line(struct history_walk *walk, const struct prefix_write
     } else {
         text_format(&walk->table.rows, "%" PRIu64 "\t%s\t", write->revision,
                     write->time_s != 0 ? time.text : "unknown");
-        if (walk->table.heading != NULL) {
+        if (walk->table.heading != nullptr) {
             const uint64_t age_s = minus(clock_wall_us() / 1000000, write->time_s);
             text_format(&walk->table.rows, "%s\t",
                         write->time_s != 0 ? terminal_duration(age_s * 1000).text : "-");
         }
         text_append(&walk->table.rows, write->event);
-        if (walk->table.heading != NULL || walk->remote->shows_users) {
+        if (walk->table.heading != nullptr || walk->remote->shows_users) {
             text_append(&walk->table.rows, "\t");
             items_put_user(&walk->table.rows, view_of_text(write->user));
         }

@@ -34,22 +34,22 @@ enum {
 };
 
 const struct cli_option cli_import_options[] = {
-    {"if-absent", NULL, CLI_FIELD(struct remote, flags[OPTION_IF_ABSENT]),
+    {"if-absent", nullptr, CLI_FIELD(struct remote, flags[OPTION_IF_ABSENT]),
      .help = "leave existing keys as they are"},
-    {"keep-leases", NULL, CLI_FIELD(struct remote, keeps_leases),
+    {"keep-leases", nullptr, CLI_FIELD(struct remote, keeps_leases),
      .help = "attach keys to their leases of etcd's API, and skip\n"
              "those whose lease has ended"},
     {"drop", "FIELD", CLI_FIELD(struct remote, import.dropped),
      .help = "store keys without this field, such as lease or\n"
              "flags; may be repeated"},
-    {"allow-partial", NULL, CLI_FIELD(struct remote, import.allows_partial),
+    {"allow-partial", nullptr, CLI_FIELD(struct remote, import.allows_partial),
      .help = "accept an export that lacks some of its keys"},
-    {"allow-empty", NULL, CLI_FIELD(struct remote, allows_empty),
+    {"allow-empty", nullptr, CLI_FIELD(struct remote, allows_empty),
      .help = "accept empty input"},
-    {"empty-values", NULL, CLI_FIELD(struct remote, import.has_empty_values),
+    {"empty-values", nullptr, CLI_FIELD(struct remote, import.has_empty_values),
      .help = "accept an export of etcd without any value"},
     ETCD_URL_OPTIONS,
-    {0},
+    {},
 };
 
 struct batch { // at most one put per key
@@ -101,8 +101,9 @@ static uint16_t *find_bucket(struct batch *batch, struct cs_view key)
     for (;; at++) {
         uint16_t *bucket = &batch->buckets[at % BUCKETS];
         size_t bytes = 0;
-        const void *found =
-            *bucket != 0 ? consens_request_key(batch->puts[*bucket - 1], &bytes) : NULL;
+        const void *found = *bucket != 0
+                                ? consens_request_key(batch->puts[*bucket - 1], &bytes)
+                                : nullptr;
         if (*bucket == 0 ||
             (bytes == key.bytes && bytes > 0 && memcmp(found, key.data, bytes) == 0)) {
             return bucket;
@@ -116,7 +117,7 @@ fail(struct import *import, const char *error_code, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    if (import->error_code == NULL) {
+    if (import->error_code == nullptr) {
         import->error_code = error_code;
         (void)vsnprintf(import->reason.text, sizeof import->reason.text, format,
                         arguments);
@@ -230,7 +231,7 @@ static bool send_txn(struct import *import, consens_request_t *txn)
         import->future = consens_send(import->client, txn);
     }
     consens_request_destroy(&txn);
-    return import->future != NULL;
+    return import->future != nullptr;
 }
 
 /*
@@ -262,7 +263,7 @@ static int finish(struct import *import)
 {
     struct batch *batch = &import->batches[1 - import->reading];
     int code = CLI_OK;
-    if (import->future == NULL) {
+    if (import->future == nullptr) {
         return CLI_OK;
     }
     while (import->remote->flags[OPTION_IF_ABSENT] && drop_existing(import, batch) &&
@@ -329,7 +330,7 @@ static int flush(struct import *import)
     if (batch->count == 0) {
         return finish(import);
     }
-    if (import->client == NULL) {
+    if (import->client == nullptr) {
         return write_to_etcd(import, batch);
     }
     consens_request_t *txn = make_txn(import, batch);
@@ -379,7 +380,7 @@ static int add(struct import *import, const struct import_key *line)
 static int check_next(struct import *import)
 {
     const struct input *input = &import->input;
-    struct error error = {0};
+    struct error error = {};
     int code = import_check_next(&import->check, &error);
     if (code != CLI_OK && code != CLI_CONTINUE && interrupt == 0) {
         fail(import, import->check.error_code, "%s", error.text);
@@ -423,8 +424,8 @@ static void catch_interrupts(void)
                                .sa_flags = (int)SA_RESETHAND};
     (void)sigemptyset(&action.sa_mask);
     interrupt = 0;
-    (void)sigaction(SIGINT, &action, NULL);
-    (void)sigaction(SIGTERM, &action, NULL);
+    (void)sigaction(SIGINT, &action, nullptr);
+    (void)sigaction(SIGTERM, &action, nullptr);
 }
 
 static int run_pass(struct import *import, int (*step)(struct import *import))
@@ -469,9 +470,10 @@ static int run(struct import *import)
 
 static void print_json(const struct import *import)
 {
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     struct json json = json_open_line(&line);
-    json_put_text(&json, "code", import->error_code != NULL ? import->error_code : "ok");
+    json_put_text(&json, "code",
+                  import->error_code != nullptr ? import->error_code : "ok");
     json_put_u64(&json, "keys", import->keys);
     if (import->remote->flags[OPTION_IF_ABSENT]) {
         json_put_u64(&json, "kept", import->kept);
@@ -482,7 +484,7 @@ static void print_json(const struct import *import)
     if (import->check.locks > 0) {
         json_put_u64(&json, "locks", import->check.locks);
     }
-    if (import->error_code != NULL) {
+    if (import->error_code != nullptr) {
         json_put_bytes_flat(&json, "detail", view_of_text(import->reason.text));
     }
     (void)json_print_line(&json);
@@ -503,7 +505,7 @@ static void print_summary(const struct import *import)
         log_message("consens import: left out %s of locks",
                     plural_of(import->check.locks, "key").text);
     }
-    if (import->error_code == NULL) {
+    if (import->error_code == nullptr) {
         (void)printf("%llu keys\n", (unsigned long long)keys); // scripts read this
         return;
     }
@@ -533,11 +535,11 @@ static int open_cluster(struct import *import)
     const struct remote *remote = import->remote;
     char text[ENVIRONMENT_TEXT_BYTES];
     bool may_be_etcd = remote->flags[OPTION_IF_ABSENT] &&
-                       remote->values[OPTION_FENCE] == NULL &&
-                       (remote->target.endpoints != NULL ||
-                        environment_read("CONSENS_ENDPOINTS", text) != NULL);
+                       remote->values[OPTION_FENCE] == nullptr &&
+                       (remote->target.endpoints != nullptr ||
+                        environment_read("CONSENS_ENDPOINTS", text) != nullptr);
     int code = may_be_etcd ? etcd_url_open(remote, &import->etcd.url) : CLI_CONTINUE;
-    import->etcd.leases = code == CLI_OK ? json_object() : NULL;
+    import->etcd.leases = code == CLI_OK ? json_object() : nullptr;
     return code == CLI_CONTINUE ? remote_connect(remote, &import->client) : code;
 }
 
@@ -555,7 +557,7 @@ int cli_run_import(struct remote *remote)
         code = open_cluster(&import);
     }
     if (code == CLI_OK) {
-        import.check.is_for_etcd = import.client == NULL;
+        import.check.is_for_etcd = import.client == nullptr;
         catch_interrupts();
         code = run(&import);
         print_summary(&import);

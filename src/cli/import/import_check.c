@@ -43,12 +43,12 @@ static bool check_put(const struct import_check *check,
 {
     consens_request_t *put = import_check_put_of(key);
     const char *reason = put->reason;
-    if (reason == NULL && check->is_for_etcd &&
+    if (reason == nullptr && check->is_for_etcd &&
         (key->ttl_ms > 0 || key->owner.bytes > 0)) {
         reason = "a key with a TTL or an owner needs a native port";
     }
     const bool is_valid =
-        reason == NULL ||
+        reason == nullptr ||
         error_set(out_error, "\"%s\": %s", console_show_key(key->key).text, reason);
     consens_request_destroy(&put);
     return is_valid;
@@ -110,7 +110,7 @@ static int refuse(const struct import_file *file,
                   const struct error *reason,
                   struct error *out_error)
 {
-    struct error object = {0}; // etcd's export is one line
+    struct error object = {}; // etcd's export is one line
     if (file->on_line > 1) {
         (void)error_set(&object, ", object %llu", (unsigned long long)file->on_line);
     }
@@ -122,8 +122,8 @@ static int refuse(const struct import_file *file,
 int import_check_next(struct import_check *check, struct error *out_error)
 {
     struct import_file *file = &check->file;
-    struct import_key key = {0};
-    struct error reason = {0};
+    struct import_key key = {};
+    struct error reason = {};
     const enum import_found found = import_file_take(file, &reason);
     if (found == IMPORT_UNREADABLE) {
         check->error_code = "failed";

@@ -15,8 +15,8 @@ int import_etcd_find_lease(struct import_etcd *etcd, uint64_t lease, bool *out_i
     char body[48];
     int code = CLI_OK;
     (void)snprintf(body, sizeof body, "{\"ID\":%lld}", (long long)lease);
-    if (json_object_get(etcd->leases, body) == NULL) {
-        json_t *reply = NULL;
+    if (json_object_get(etcd->leases, body) == nullptr) {
+        json_t *reply = nullptr;
         code = etcd_url_call(&etcd->url, "/v3/lease/timetolive", body, &reply);
         bool has_ended = view_is_text(in_json_view(json_object_get(reply, "TTL")), "-1");
         (void)json_object_set_new(etcd->leases, body, json_boolean(!has_ended));
@@ -35,10 +35,10 @@ static void add_put(struct cs_buffer *out, const struct operation *put)
     struct json compare = json_over(out);
     struct json request = json_over(out);
     text_append(out, "{\"request_txn\":{\"compare\":[");
-    json_open_object(&compare, NULL);
+    json_open_object(&compare, nullptr);
     json_put_base64(&compare, "key", put->key);
     text_append(out, "}],\"success\":[{\"request_put\":");
-    json_open_object(&request, NULL);
+    json_open_object(&request, nullptr);
     json_put_base64(&request, "key", put->key);
     json_put_base64(&request, "value", put->value);
     json_put_i64(&request, "lease", (int64_t)put->lease);
@@ -50,8 +50,8 @@ int import_etcd_write(struct import_etcd *etcd,
                       uint32_t count,
                       uint32_t *out_written)
 {
-    struct cs_buffer body = {0};
-    json_t *reply = NULL;
+    struct cs_buffer body = {};
+    json_t *reply = nullptr;
     for (uint32_t i = 0; i < count; i++) {
         text_append(&body, i == 0 ? "{\"success\":[" : ",");
         add_put(&body, &puts[i]->base.command.op);

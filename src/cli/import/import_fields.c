@@ -69,7 +69,7 @@ static const struct field_name {
     {"current_revision", FIELD_UNUSED, CONSENS, false},
     {"ttl_left_ms", FIELD_UNUSED, CONSENS, false},
     {"lag_ms", FIELD_UNUSED, CONSENS, false},
-    {NULL, FIELD_UNUSED, 0, false},
+    {nullptr, FIELD_UNUSED, 0, false},
 };
 
 struct object {
@@ -86,7 +86,7 @@ struct object {
 static const struct field_name *find_name(struct cs_view text)
 {
     const struct field_name *name = NAMES;
-    while (name->text != NULL && !view_is_text(text, name->text)) {
+    while (name->text != nullptr && !view_is_text(text, name->text)) {
         name++;
     }
     return name;
@@ -95,7 +95,7 @@ static const struct field_name *find_name(struct cs_view text)
 static bool is_dropped(const struct object *object, struct cs_view name)
 {
     const struct cli_list *list = object->fields->dropped;
-    const size_t count = list != NULL ? smaller(list->count, LIMIT_USER_GRANTS) : 0;
+    const size_t count = list != nullptr ? smaller(list->count, LIMIT_USER_GRANTS) : 0;
     for (size_t i = 0; i < count; i++) {
         if (view_is_text(name, list->values[i])) {
             return true;
@@ -138,7 +138,7 @@ static void find_values(struct object *object, const struct import_file *file)
         if ((name->sources & object->source) != 0 || name->field == FIELD_PREFIX) {
             object->values[name->field] = reader_since(&reader, from);
         }
-        if ((name->sources & object->source) == 0 && object->unknown.data == NULL) {
+        if ((name->sources & object->source) == 0 && object->unknown.data == nullptr) {
             object->unknown = text;
         }
     }
@@ -164,7 +164,8 @@ static const char *name_of(enum field field)
 static bool read_text(const struct object *object, enum field field, struct cs_view *out)
 {
     struct reader reader = reader_over(object->values[field], false);
-    *out = has(object, field) ? reader_take_bytes(&reader, SIZE_MAX) : view_of(NULL, 0);
+    *out =
+        has(object, field) ? reader_take_bytes(&reader, SIZE_MAX) : view_of(nullptr, 0);
     return !has(object, field) || !reader.has_failed ||
            error_set(object->error, "\"%s\" is not a string: put it in quotes",
                      name_of(field));
@@ -311,7 +312,7 @@ static bool read_flags(const struct object *object, bool *out_is_lock)
 
 static bool check_unknown(const struct object *object)
 {
-    if (object->unknown.data == NULL) {
+    if (object->unknown.data == nullptr) {
         return true;
     }
     const struct shown_key name = console_show_key(object->unknown);

@@ -295,7 +295,7 @@ static enum import_found find(struct import_file *file, struct error *out_error)
     struct input *input = file->input;
     while (true) {
         int byte = skip_space(input);
-        struct scan scan = {0};
+        struct scan scan = {};
         if (byte == NO_BYTE && file->place == IMPORT_ALONE) {
             file->on_line = 0;
             file->line += file->line == 0;

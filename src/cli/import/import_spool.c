@@ -78,7 +78,7 @@ static const uint8_t *take_bytes(struct cs_view *rest, size_t bytes)
 static bool read_entry(struct import_spool *keys, struct import_key *out)
 {
     struct cs_view *rest = &keys->rest;
-    *out = (struct import_key){0};
+    *out = (struct import_key){};
     const bool is_read = rest->bytes > 0 || spool_read(&keys->spool, &keys->at, rest);
     if (rest->bytes > 0) {
         memcpy(out, take_bytes(rest, sizeof *out), sizeof *out);
@@ -117,5 +117,5 @@ void import_spool_fini(struct import_spool *keys)
 {
     spool_fini(&keys->spool);
     free(keys->buckets);
-    *keys = (struct import_spool){0};
+    *keys = (struct import_spool){};
 }

@@ -51,7 +51,7 @@ static char *hide_credential(char *variable)
     const bool is_secret = is_same_name("CONSENS_PASSWORD=", variable) ||
                            is_same_name("CONSENS_SECRET=", variable) ||
                            is_same_name("CONSENS_PROXY_LOGIN=", variable);
-    return is_secret ? NULL : variable;
+    return is_secret ? nullptr : variable;
 }
 
 /* Returns the environment with the child's variables added or replaced. The caller frees the array,
@@ -61,17 +61,17 @@ static char **environment_of(const struct child *child)
     const char *const *variables = child->variables;
     size_t count = 0;
     size_t added = 0;
-    while (environ[count] != NULL) {
+    while (environ[count] != nullptr) {
         count++;
     }
-    while (variables != NULL && variables[added] != NULL) {
+    while (variables != nullptr && variables[added] != nullptr) {
         added++;
     }
     char **all = alloc_zeroed(count + added + 1, sizeof *all);
     size_t used = 0;
     for (size_t i = 0; i < count; i++) {
         char *kept = child->hides_credentials ? hide_credential(environ[i]) : environ[i];
-        bool is_replaced = kept == NULL;
+        bool is_replaced = kept == nullptr;
         for (size_t k = 0; k < added; k++) {
             is_replaced = is_replaced || is_same_name(variables[k], kept);
         }
@@ -111,7 +111,7 @@ static int exec_command(char *const *argv)
     (void)execvp(argv[0], argv);
     int error = errno;
     const char *path = getenv("PATH"); // NOLINT(concurrency-mt-unsafe): one thread
-    bool is_searched = path != NULL && strchr(argv[0], '/') == NULL;
+    bool is_searched = path != nullptr && strchr(argv[0], '/') == nullptr;
     return is_searched && !is_in_path(argv[0], path) ? ENOENT : error;
 }
 
@@ -126,8 +126,8 @@ exec_child(const struct child *child, char **environment, pid_t parent)
     if (child->input >= 0 && dup2(child->input, STDIN_FILENO) < 0) {
         _exit(NOT_RUN);
     }
-    if (child->mask != NULL) {
-        (void)pthread_sigmask(SIG_SETMASK, child->mask, NULL);
+    if (child->mask != nullptr) {
+        (void)pthread_sigmask(SIG_SETMASK, child->mask, nullptr);
     }
     environ = environment;
     int error = exec_command(child->argv);
@@ -140,7 +140,7 @@ pid_t child_start(const struct child *child)
 {
     char **environment = environment_of(child);
     pid_t parent = getpid();
-    (void)fflush(NULL);        // the child would print buffered output again
+    (void)fflush(nullptr);     // the child would print buffered output again
     int barrier[2] = {-1, -1}; // the child blocks until this pipe is closed
     pid_t pid = !child->detaches_parent || pipe2(barrier, O_CLOEXEC) == 0 ? fork() : -1;
     if (pid == 0) {
@@ -217,26 +217,26 @@ static bool read_process(const char *name, struct process *out)
 {
     char path[sizeof "/proc//stat" + 20];
     char text[STAT_BYTES] = "";
-    char *end = NULL;
+    char *end = nullptr;
     long pid = strtol(name, &end, 10);
     if (pid <= 0 || *end != '\0' ||
         snprintf(path, sizeof path, "/proc/%ld/stat", pid) >= (int)sizeof path) {
         return false;
     }
     FILE *file = fopen(path, "re");
-    if (file == NULL) {
+    if (file == nullptr) {
         return false;
     }
     size_t bytes = fread(text, 1, sizeof text - 1, file);
     (void)fclose(file);
     text[bytes] = '\0';
     const char *name_end = strrchr(text, ')');
-    if (name_end == NULL || strlen(name_end) < sizeof ") S 1" - 1) {
+    if (name_end == nullptr || strlen(name_end) < sizeof ") S 1" - 1) {
         return false;
     }
     *out = (struct process){
         .pid = (pid_t)pid,
-        .parent = (pid_t)strtol(name_end + sizeof ") S" - 1, NULL, 10),
+        .parent = (pid_t)strtol(name_end + sizeof ") S" - 1, nullptr, 10),
     };
     return true; // even a zombie may have running threads
 }
@@ -246,13 +246,13 @@ static size_t read_processes(struct cs_buffer *out)
 {
     struct process process;
     DIR *listing = opendir("/proc");
-    if (listing == NULL) {
+    if (listing == nullptr) {
         return 0;
     }
-    const struct dirent *entry = NULL;
+    const struct dirent *entry = nullptr;
     // No other thread uses this DIR, so readdir() is safe.
     // cppcheck-suppress readdirCalled
-    while ((entry = readdir(listing)) != NULL) { // NOLINT(concurrency-mt-unsafe)
+    while ((entry = readdir(listing)) != nullptr) { // NOLINT(concurrency-mt-unsafe)
         if (read_process(entry->d_name, &process)) {
             buffer_append(out, &process, sizeof process);
         }
@@ -276,7 +276,7 @@ static bool has_marked_parent(const struct process *process,
 
 pid_t children_signal(int number)
 {
-    struct cs_buffer buffer = {0};
+    struct cs_buffer buffer = {};
     size_t count = read_processes(&buffer);
     struct process *all = (void *)buffer.data;
     pid_t self = getpid();

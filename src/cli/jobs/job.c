@@ -44,7 +44,7 @@ void job_open(struct child_job *job)
     (void)sigemptyset(&handled);
     for (int number = 1; number <= SIGRTMAX; number++) {
         // An ignored signal (nohup) stays ignored.
-        if (is_handled(number) && sigaction(number, NULL, &action) == 0 &&
+        if (is_handled(number) && sigaction(number, nullptr, &action) == 0 &&
             action.sa_handler != SIG_IGN) {
             (void)sigaddset(&handled, number);
         }
@@ -64,7 +64,7 @@ static void raise_default(int number)
     (void)signal(number, SIG_DFL);
     (void)pthread_kill(pthread_self(), number);
     (void)pthread_sigmask(SIG_UNBLOCK, &one, &old_mask);
-    (void)pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
+    (void)pthread_sigmask(SIG_SETMASK, &old_mask, nullptr);
 }
 
 static void send_request(const struct child_job *job,
@@ -130,7 +130,7 @@ void job_close(struct child_job *job, int fatal_signal)
     }
     handle_signals(job);
     (void)close(job->signals);
-    (void)pthread_sigmask(SIG_SETMASK, &job->old_mask, NULL);
+    (void)pthread_sigmask(SIG_SETMASK, &job->old_mask, nullptr);
 }
 
 void job_wake(void)
@@ -155,14 +155,14 @@ fork_subreaper(const struct child_job *job, const struct child *child, const int
     sigset_t all;
     sigset_t old_mask;
     (void)sigfillset(&all);
-    (void)fflush(NULL); // the subreaper would print buffered output again
+    (void)fflush(nullptr); // the subreaper would print buffered output again
     (void)pthread_sigmask(SIG_SETMASK, &all, &old_mask);
     pid_t pid = fork();
     if (pid == 0) {
         (void)close(ends[0]);
         subreaper_run(child, ends[1], &job->deadline);
     }
-    (void)pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
+    (void)pthread_sigmask(SIG_SETMASK, &old_mask, nullptr);
     return pid;
 }
 
@@ -240,7 +240,7 @@ static void reclaim_terminal(void)
         (void)sigaddset(&stop, SIGTTOU);
         (void)pthread_sigmask(SIG_BLOCK, &stop, &old_mask);
         (void)tcsetpgrp(terminal, getpgrp());
-        (void)pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
+        (void)pthread_sigmask(SIG_SETMASK, &old_mask, nullptr);
     }
     (void)close(terminal);
 }
@@ -290,8 +290,8 @@ static void reap_subreaper(struct child_job *job)
                 name_survivor(job, left);
             }
             job->has_survivor = job->has_named_survivor && !job->awaits_survivors;
-            (void)poll(NULL, 0, KILL_INTERVAL_MS);
-            while (waitpid(-1, NULL, WNOHANG) > 0) {
+            (void)poll(nullptr, 0, KILL_INTERVAL_MS);
+            while (waitpid(-1, nullptr, WNOHANG) > 0) {
             }
         }
         job->code = job->has_survivor ? CLI_OS_ERROR : code;

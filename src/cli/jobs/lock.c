@@ -38,7 +38,7 @@ static int check_fence(struct lock *lock, const struct fence *fence)
 {
     consens_request_t *request = consens_request_head(fence->key, fence->key_bytes);
     (void)remote_set_options(lock->remote, request);
-    consens_future_t *future = lock_await(lock, lock_submit(lock, request), NULL);
+    consens_future_t *future = lock_await(lock, lock_submit(lock, request), nullptr);
     const struct consens_answer *answer = consens_future_get(future);
     int code = answer->created_revision == fence->created ? CLI_OK : CLI_NOT_FOUND;
     if (lock->job.signal != 0) {
@@ -93,15 +93,15 @@ static void put_variable(const struct lock *lock,
 
 static bool start(struct lock *lock)
 {
-    struct cs_buffer own = {0};
-    struct cs_buffer all = {0};
+    struct cs_buffer own = {};
+    struct cs_buffer all = {};
     if (lock->keys.opened != 0) { // a seat is void without its semaphore
         add_fence(lock, view_of_text(lock->name), lock->keys.opened);
     }
     put_variable(lock, &own, "CONSENS_FENCE=", view_of_text(""));
     put_variable(lock, &all, "CONSENS_FENCES=", view_of_buffer(&lock->fences));
     const char *const variables[] = {(const char *)own.data, (const char *)all.data,
-                                     NULL};
+                                     nullptr};
     struct child child = {.command = lock->remote->command,
                           .argv = lock->remote->child_argv,
                           .variables = variables,
@@ -242,17 +242,18 @@ const struct cli_option cli_lock_options[] = {
     {"wait", "TIME", CLI_FIELD(struct remote, values[OPTION_WAIT]),
      "how long to wait for the lock; 0s: do not wait.\n"
      "Default: no limit"},
-    {0}};
+    {}};
 
 /* False: an error was printed. */
 static bool check_options(const struct lock_options *options,
                           const struct lock_keys *keys)
 {
-    if (options->period != NULL && options->holders != NULL) {
+    if (options->period != nullptr && options->holders != nullptr) {
         log_message("consens lock: use either --every or --holders");
-    } else if (options->value != NULL && options->value[0] == '\0') {
+    } else if (options->value != nullptr && options->value[0] == '\0') {
         log_message("consens lock: --value is empty; pass the text to publish");
-    } else if (options->value != NULL && text_begins(options->value, SEMAPHORE_START)) {
+    } else if (options->value != nullptr &&
+               text_begins(options->value, SEMAPHORE_START)) {
         log_message("consens lock: a value that begins with \"" SEMAPHORE_START
                     "\" marks a lock with --holders; choose another --value");
     } else if (keys->name[0] == '\0') {
@@ -279,7 +280,7 @@ int cli_run_lock(struct remote *remote)
     if (!remote_check_lock_arguments(remote) ||
         !remote_read_number(remote, OPTION_TTL, ttl, &lock.ttl_ms) ||
         !remote_read_number(remote, OPTION_WAIT, wait, &wait_ms) ||
-        !remote_read_timeout(remote, &(uint64_t){0}) ||
+        !remote_read_timeout(remote, &(uint64_t){}) ||
         !cli_read_number("lock", "holders", options->holders, holders,
                          &lock.keys.holders_max) ||
         !lock_period_init(&period, options->period)) {
@@ -292,8 +293,8 @@ int cli_run_lock(struct remote *remote)
     if (!check_options(options, &lock.keys)) {
         return CLI_USAGE;
     }
-    remote->values[OPTION_TTL] = NULL; // these apply to the lock, not to each request
-    remote->values[OPTION_WAIT] = NULL;
+    remote->values[OPTION_TTL] = nullptr; // these apply to the lock, not to each request
+    remote->values[OPTION_WAIT] = nullptr;
     bool may_be_foreign = target_overrides_cluster(&remote->target);
     target_export(&remote->target);
     int code = remote_connect(remote, &lock.client);
@@ -302,7 +303,7 @@ int cli_run_lock(struct remote *remote)
     }
     lock_keys_init(&lock.keys);
     job_open(&lock.job);
-    lock.job.must_succeed = options->period != NULL;
+    lock.job.must_succeed = options->period != nullptr;
     const uint64_t end_ms = clock_boot_ms() + wait_ms;
     code = inherit_fences(&lock, may_be_foreign);
     code = code == CLI_OK ? lock_period_check(&lock, &period) : code;

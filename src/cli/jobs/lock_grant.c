@@ -23,7 +23,7 @@ static void report_holder(struct lock *lock, consens_future_t *grant)
     consens_request_t *request = consens_request_get(lock->name, strlen(lock->name));
     consens_future_t *future = lock_await(lock, lock_submit(lock, request), grant);
     const struct consens_answer *answer = consens_future_get(future);
-    struct error holder = {0};
+    struct error holder = {};
     // A key that never expires may be no lock but a secret, which must stay out of a log.
     if (answer->code == CONSENS_OK && answer->value_bytes > 0 &&
         (answer->ttl_left_ms > 0 || terminal_is(stderr))) {
@@ -33,7 +33,7 @@ static void report_holder(struct lock *lock, consens_future_t *grant)
     if (answer->code == CONSENS_OK && answer->ttl_left_ms == 0 && terminal_is(stderr)) {
         error_add(&holder, "; the key has no TTL and never expires");
     }
-    if (grant == NULL) {
+    if (grant == nullptr) {
         log_message("consens lock: %.*s is held%s", SHOWN_NAME_BYTES, lock->name,
                     holder.text);
     } else if (!consens_future_is_done(grant) && lock->job.signal == 0) {
@@ -49,7 +49,7 @@ static int report_held(struct lock *lock)
     if (lock->remote->is_json) {
         return lock_report_conflict(lock, "the lock is held");
     }
-    report_holder(lock, NULL);
+    report_holder(lock, nullptr);
     return CLI_CONFLICT;
 }
 
@@ -73,7 +73,7 @@ call(struct lock *lock, consens_request_t *request, uint64_t end_ms)
         !consens_future_wait(future, CONSOLE_SILENT_WAIT_MS)) {
         report_holder(lock, future);
     }
-    return lock_await(lock, future, NULL);
+    return lock_await(lock, future, nullptr);
 }
 
 /* For a write that only saves others the wait for an expiry. */
@@ -130,7 +130,7 @@ static int open_semaphore(struct lock *lock, uint64_t end_ms)
 /* A wait for other settings may never end, so it is reported to logs too. */
 static void report_other_settings(const struct lock *lock, struct cs_view value)
 {
-    struct error text = {0};
+    struct error text = {};
     if (view_begins_with(value, view_of_text(SEMAPHORE_START))) {
         (void)error_set(&text,
                         "is in use with another --holders or --ttl (%s); this command "
@@ -226,7 +226,7 @@ consens_future_t *lock_grant_write(struct lock *lock, consens_request_t *request
     uint64_t wait_ms = larger(lock->ttl_ms, RELEASE_MS_MIN);
     lock_set_fence(lock, request);
     consens_request_set_timeout(request, (uint32_t)smaller(wait_ms, RELEASE_MS_MAX));
-    return lock_await(lock, lock_submit(lock, request), NULL);
+    return lock_await(lock, lock_submit(lock, request), nullptr);
 }
 
 bool lock_grant_release(struct lock *lock)

@@ -20,7 +20,7 @@ enum { ID_DIGITS = 16, PAGE_KEYS = 1000 };
 /* Without these options, the value of NAME identifies the holder. */
 static bool has_own_marker(const struct lock_keys *keys)
 {
-    return keys->holders_max > 0 || keys->value != NULL;
+    return keys->holders_max > 0 || keys->value != nullptr;
 }
 
 size_t lock_keys_name_bytes_max(const struct lock_keys *keys)
@@ -136,8 +136,8 @@ consens_request_t *lock_keys_request_opening(const struct lock_keys *keys)
 consens_request_t *lock_keys_request_grant(const struct lock_keys *keys)
 {
     const struct cs_view own = view_of_buffer(&keys->own);
-    const char *value = keys->value != NULL ? keys->value : keys->holder;
-    consens_request_t *txn = NULL;
+    const char *value = keys->value != nullptr ? keys->value : keys->holder;
+    consens_request_t *txn = nullptr;
     if (keys->holders_max > 0) {
         txn = if_open(keys);
         require_fewer_seats(keys, txn, keys->holders_max);
@@ -206,7 +206,7 @@ consens_request_t *lock_keys_request_contenders(const struct lock_keys *keys)
     consens_request_set_keys_only(list);
     consens_request_set_delimiter(list, '/');
     consens_request_set_limit(list, PAGE_KEYS);
-    request_set_option(list, OPTION_LEASES, (struct option_value){0});
+    request_set_option(list, OPTION_LEASES, (struct option_value){});
     return list;
 }
 

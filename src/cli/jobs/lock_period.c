@@ -40,7 +40,7 @@ uint64_t lock_period_start_s(const struct lock_period *period)
 static int
 judge(const struct lock *lock, const struct lock_period *period, struct cs_view record)
 {
-    struct error text = {0};
+    struct error text = {};
     uint64_t last_s = 0;
     if (!text_parse_u64(record, &last_s) || last_s > UINT32_MAX * UINT64_C(10)) {
         return lock_report_conflict(lock, "cannot be used with --every, because its key "
@@ -66,7 +66,7 @@ judge(const struct lock *lock, const struct lock_period *period, struct cs_view 
 /* The TTL tells `consens apply` that this is no configuration. It outlasts the longest period. */
 static consens_future_t *write_record(struct lock *lock, uint64_t time_s)
 {
-    struct cs_buffer key = {0};
+    struct cs_buffer key = {};
     char time[24];
     text_format(&key, "%s" LOCK_LAST_RUN, lock->name);
     (void)snprintf(time, sizeof time, "%0*llu", TIME_DIGITS, (unsigned long long)time_s);
@@ -98,7 +98,7 @@ int lock_period_check(struct lock *lock, const struct lock_period *period)
     if (period->length_s == 0) {
         return CLI_OK;
     }
-    struct cs_buffer key = {0};
+    struct cs_buffer key = {};
     text_format(&key, "%s" LOCK_LAST_RUN, lock->name);
     consens_request_t *request = consens_request_get(key.data, key.bytes);
     consens_future_t *future = lock_ask(lock, request);
@@ -128,7 +128,7 @@ void lock_period_record(struct lock *lock, const struct lock_period *period)
     consens_future_t *future = write_record(lock, period->called_s);
     const struct consens_answer *answer = consens_future_get(future);
     if (answer->applied != CONSENS_APPLIED_YES) {
-        struct error text = {0};
+        struct error text = {};
         (void)error_set(&text, "could not record the run (%s), so it may be repeated",
                         answer->word);
         lock_report(lock, text.text);

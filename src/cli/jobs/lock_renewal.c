@@ -19,7 +19,7 @@ enum {
 consens_future_t *lock_submit(const struct lock *lock, consens_request_t *request)
 {
     consens_future_t *future = remote_send(lock->client, request);
-    consens_future_then(future, job_wake_callback, NULL);
+    consens_future_then(future, job_wake_callback, nullptr);
     return future;
 }
 
@@ -28,7 +28,7 @@ lock_await(struct lock *lock, consens_future_t *future, consens_future_t *rival)
 {
     while (!consens_future_is_done(future)) {
         if ((lock->job.signal != 0 && lock->created == 0) ||
-            (rival != NULL && consens_future_is_done(rival))) {
+            (rival != nullptr && consens_future_is_done(rival))) {
             (void)consens_future_cancel(future);
         } else {
             (void)job_wait(&lock->job, -1, 0, POLL_MAX_MS);
@@ -69,7 +69,7 @@ consens_future_t *lock_ask(struct lock *lock, consens_request_t *request)
 {
     (void)remote_set_options(lock->remote, request);
     consens_future_t *future = consens_send(lock->client, request);
-    consens_future_then(future, job_wake_callback, NULL);
+    consens_future_then(future, job_wake_callback, nullptr);
     for (lock_renew(lock); !consens_future_is_done(future); lock_renew(lock)) {
         if (lock_is_over(lock)) {
             (void)consens_future_cancel(future);
@@ -105,8 +105,8 @@ static void handle_event(const struct consens_event *event, void *context)
         }
     }
     bool is_refused =
-        event->answer != NULL && (event->answer->code == CONSENS_UNAUTHORIZED ||
-                                  lock_indicates_loss(event->answer));
+        event->answer != nullptr && (event->answer->code == CONSENS_UNAUTHORIZED ||
+                                     lock_indicates_loss(event->answer));
     if (event->kind == CONSENS_EVENT_RESET || event->item_count > 0 || is_refused) {
         atomic_store(&lock->needs_renewal, true);
     }
@@ -146,14 +146,14 @@ static consens_request_t *request_watch(const struct lock *lock, struct cs_view 
 
 void lock_watch_keys(struct lock *lock)
 {
-    if (lock->watch == NULL || consens_future_is_done(lock->watch)) {
+    if (lock->watch == nullptr || consens_future_is_done(lock->watch)) {
         consens_request_t *request = request_watch(lock, view_of_text(lock->name));
         consens_request_set_exact(request);
         consens_future_destroy(&lock->watch);
         lock->watch = consens_watch(lock->client, request, handle_event, lock);
         consens_request_destroy(&request);
     }
-    if (lock->prefix_watch == NULL || consens_future_is_done(lock->prefix_watch)) {
+    if (lock->prefix_watch == nullptr || consens_future_is_done(lock->prefix_watch)) {
         consens_request_t *request = request_watch(lock, lock->keys.prefix);
         consens_future_destroy(&lock->prefix_watch);
         lock->prefix_watch =
@@ -199,7 +199,7 @@ static void finish_renewal(struct lock *lock, struct renewal *renewal)
         lock->renewed_ms = larger(lock->renewed_ms, renewal->sent_ms);
         lock->has_renewed = true;
         lock_set_deadline(lock);
-        if (lock->watch != NULL) {
+        if (lock->watch != nullptr) {
             lock_watch_keys(lock);
         }
     } else if (lock_indicates_loss(answer)) {
@@ -224,18 +224,18 @@ static bool is_due(const struct lock *lock, uint64_t now_ms)
 void lock_renew(struct lock *lock)
 {
     uint64_t now_ms = clock_boot_ms();
-    struct renewal *unused = NULL;
+    struct renewal *unused = nullptr;
     for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
         struct renewal *renewal = &lock->renewals[i];
-        if (renewal->future != NULL && consens_future_is_done(renewal->future)) {
+        if (renewal->future != nullptr && consens_future_is_done(renewal->future)) {
             finish_renewal(lock, renewal);
         }
-        unused = renewal->future == NULL ? renewal : unused;
+        unused = renewal->future == nullptr ? renewal : unused;
     }
     if (atomic_load(&lock->is_deleted)) {
         lock->state = LOST;
     }
-    if (unused != NULL && lock->created != 0 && lock->state == HELD &&
+    if (unused != nullptr && lock->created != 0 && lock->state == HELD &&
         now_ms >= lock->retry_ms &&
         (atomic_exchange(&lock->needs_renewal, false) || is_due(lock, now_ms))) {
         send_renewal(lock, unused);

@@ -14,13 +14,13 @@ static bool is_transient(const struct consens_answer *answer)
 static consens_future_t *survey(struct lock *lock, struct lock_contenders *out)
 {
     consens_request_t *request = lock_keys_request_contenders(&lock->keys);
-    if (lock->watch == NULL) { // the watches will report all changes since the grant
+    if (lock->watch == nullptr) { // the watches will report all changes since the grant
         consens_request_set_consistency(request, CONSENS_LOCAL);
         consens_request_set_min_revision(request, lock->created);
     }
-    consens_future_t *future = NULL;
-    const struct consens_answer *page = NULL;
-    *out = (struct lock_contenders){0};
+    consens_future_t *future = nullptr;
+    const struct consens_answer *page = nullptr;
+    *out = (struct lock_contenders){};
     do {
         consens_future_destroy(&future);
         future = lock_ask(lock, request);
@@ -40,7 +40,7 @@ static consens_future_t *survey(struct lock *lock, struct lock_contenders *out)
 static int report_contender(const struct lock *lock,
                             const struct lock_contenders *contenders)
 {
-    struct error text = {0};
+    struct error text = {};
     (void)error_set(&text, "is held by a client of etcd's API, with the key %s",
                     contenders->oldest.text);
     return lock_report_conflict(lock, text.text);

@@ -77,7 +77,7 @@ struct event_head {
 static void forward_event(const struct consens_event *event, void *context)
 {
     const struct watch *watch = context;
-    struct cs_buffer items = {0};
+    struct cs_buffer items = {};
     items_pack(&items, event->items, event->item_count);
     const struct event_head head = {.bytes = items.bytes,
                                     .revision = event->revision,
@@ -127,7 +127,7 @@ static bool take_event(struct watch *watch, struct response *out)
 /* Keeps forwarding signals to the command while stderr is blocked. */
 static void warn(struct watch *watch, const char *text)
 {
-    while (watch->child_argv != NULL &&
+    while (watch->child_argv != nullptr &&
            !job_wait(&watch->job, STDERR_FILENO, POLLOUT, -1)) {
         if (watch->job.signal != 0) {
             return;
@@ -191,8 +191,8 @@ static void queue_event(struct watch *watch, const struct response *event)
 /* Escapes spaces too, so that the key is a single field of the line. */
 static void put_key(struct cs_buffer *out, struct cs_view key)
 {
-    const uint8_t *space = NULL;
-    while ((space = memchr(key.data, ' ', key.bytes)) != NULL) {
+    const uint8_t *space = nullptr;
+    while ((space = memchr(key.data, ' ', key.bytes)) != nullptr) {
         size_t bytes = (size_t)(space - key.data);
         escape_append(out, view_of(key.data, bytes));
         text_append(out, "\\x20");
@@ -259,7 +259,7 @@ static void print_event(struct watch *watch, const struct response *event)
 /* An environment variable ends at a zero byte, so the command would see a different key. */
 static void warn_skipped(struct watch *watch, const struct change *change)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     text_format(&text, "the command is not run for \"%s ",
                 items_name_event(change->reason));
     put_key(&text, change->key);
@@ -278,7 +278,7 @@ static void check_command(struct watch *watch)
         return;
     }
     if (job->code != CLI_OK && job->signal == 0) {
-        struct error text = {0};
+        struct error text = {};
         (void)error_set(&text, "\"%.*s\" ", SHOWN_BYTES, watch->child_argv[0]);
         job_describe_failure(job, &text);
         error_add(&text, ", and is not run again for %.*s", (int)watch->running.bytes,
@@ -297,7 +297,7 @@ static void name_change(struct cs_buffer *out, const struct change *change)
 
 static void start(struct watch *watch, const struct change *change)
 {
-    struct cs_buffer key = {0};
+    struct cs_buffer key = {};
     char number[64];
     char since[64];
     char reason[64];
@@ -314,7 +314,7 @@ static void start(struct watch *watch, const struct change *change)
     (void)snprintf(writer, sizeof writer, "CONSENS_WRITER=%.*s", (int)change->user.bytes,
                    change->user.bytes > 0 ? (const char *)change->user.data : "");
     const char *const variables[] = {
-        (const char *)key.data, number, since, reason, writer, NULL};
+        (const char *)key.data, number, since, reason, writer, nullptr};
     struct child child = {.command = watch->remote->command,
                           .argv = watch->child_argv,
                           .variables = variables,
@@ -343,7 +343,7 @@ static void dispatch_changes(struct watch *watch)
             !watch_queue_take(&watch->queue, &change)) {
             return;
         }
-        if (memchr(change.key.data, '\0', change.key.bytes) != NULL) {
+        if (memchr(change.key.data, '\0', change.key.bytes) != nullptr) {
             warn_skipped(watch, &change);
         } else {
             start(watch, &change);
@@ -465,7 +465,7 @@ static int begin(struct watch *watch, consens_client_t *client)
                             .is_keys_only = true,
                             .visit = remember_page,
                             .context = watch};
-    if (watch->child_argv == NULL) {
+    if (watch->child_argv == nullptr) {
         scan.limit = watch->remote->is_json ? 1 : LISTED_KEYS_MAX;
         watch->queue.keys_max = KNOWN_KEYS_MAX;
     }
@@ -505,8 +505,9 @@ static int run(struct watch *watch)
 {
     const struct remote *remote = watch->remote;
     watch->prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : "";
-    consens_client_t *client = NULL;
-    link_limit_unread(watch->child_argv != NULL ? COMMAND_EVENTS_MAX : LINE_EVENTS_MAX);
+    consens_client_t *client = nullptr;
+    link_limit_unread(watch->child_argv != nullptr ? COMMAND_EVENTS_MAX
+                                                   : LINE_EVENTS_MAX);
     int code = remote_connect(remote, &client);
     if (code != CLI_OK) {
         return code;
@@ -519,7 +520,7 @@ static int run(struct watch *watch)
         consens_request_t *request = request_watch(watch);
         consens_future_t *future = consens_watch(client, request, forward_event, watch);
         consens_request_destroy(&request);
-        if (watch->child_argv == NULL) {
+        if (watch->child_argv == nullptr) {
             follow_lines(watch);
         } else {
             follow_with_command(watch);
@@ -534,14 +535,14 @@ int cli_run_watch(struct remote *remote)
 {
     const struct value_rule rule = {.type = VALUE_COUNT, .max = INT64_MAX};
     struct watch watch = {.remote = remote,
-                          .has_since = remote->values[OPTION_SINCE] != NULL,
+                          .has_since = remote->values[OPTION_SINCE] != nullptr,
                           .child_argv = remote->child_argv};
-    if (watch.child_argv != NULL && watch.child_argv[0] == NULL) {
+    if (watch.child_argv != nullptr && watch.child_argv[0] == nullptr) {
         log_message("consens watch: the command after -- is missing");
         return CLI_USAGE;
     }
     if (remote->flags[OPTION_PREV_ITEM] &&
-        (!remote->is_json || watch.child_argv != NULL)) {
+        (!remote->is_json || watch.child_argv != nullptr)) {
         log_message("consens watch: --prev-item needs --json, and takes no command");
         return CLI_USAGE;
     }

@@ -34,7 +34,7 @@ static struct watch_queue_key *find_or_add(struct watch_queue *queue, struct cs_
 {
     const struct watch_queue_key wanted = {.key = name};
     struct watch_queue_key *const *found = tfind(&wanted, &queue->tree, compare);
-    if (found != NULL) {
+    if (found != nullptr) {
         return *found;
     }
     struct watch_queue_key *key = alloc_zeroed(1, sizeof *key + name.bytes);
@@ -42,7 +42,7 @@ static struct watch_queue_key *find_or_add(struct watch_queue *queue, struct cs_
     memcpy(bytes, name.data, name.bytes);
     key->key = view_of(bytes, name.bytes);
     struct watch_queue_key *const *added = tsearch(key, &queue->tree, compare);
-    CHECK(added != NULL);
+    CHECK(added != nullptr);
     queue->key_count++;
     TAILQ_INSERT_TAIL(&queue->reported, key, links);
     return key;
@@ -62,15 +62,15 @@ static void drop(struct watch_queue *queue, struct watch_queue_key *key)
 static void forget_taken(struct watch_queue *queue)
 {
     struct watch_queue_key *key = queue->taken;
-    queue->taken = NULL;
-    if (key != NULL && key->reason != REASON_WRITTEN) {
+    queue->taken = nullptr;
+    if (key != nullptr && key->reason != REASON_WRITTEN) {
         drop(queue, key);
-    } else if (key != NULL && queue->key_count > queue->keys_max) {
+    } else if (key != nullptr && queue->key_count > queue->keys_max) {
         queue->is_partial = true;
         drop(queue, key);
-    } else if (key != NULL) {
+    } else if (key != nullptr) {
         buffer_fini(&key->value);
-        key->value = (struct cs_buffer){0};
+        key->value = (struct cs_buffer){};
     }
 }
 
@@ -123,7 +123,7 @@ void watch_queue_put(struct watch_queue *queue, const struct change *change)
 
 bool watch_queue_reset(struct watch_queue *queue)
 {
-    struct watch_queue_key *key = NULL;
+    struct watch_queue_key *key = nullptr;
     forget_taken(queue);
     if (queue->is_partial) {
         return false;
@@ -153,8 +153,8 @@ put_if_deleted(struct watch_queue *queue, struct watch_queue_key *key, uint64_t 
 
 void watch_queue_sync(struct watch_queue *queue, uint64_t revision)
 {
-    struct watch_queue_key *key = NULL;
-    struct watch_queue_key *next = NULL;
+    struct watch_queue_key *key = nullptr;
+    struct watch_queue_key *next = nullptr;
     forget_taken(queue);
     if (!queue->is_reset) {
         return;
@@ -175,7 +175,7 @@ bool watch_queue_take(struct watch_queue *queue, struct change *out_change)
     forget_taken(queue);
     struct watch_queue_key *key = TAILQ_FIRST(&queue->waiting);
     // The last key of a resync waits for the sync, which brings the first revision to resume from.
-    if (key == NULL || (queue->is_reset && TAILQ_NEXT(key, links) == NULL)) {
+    if (key == nullptr || (queue->is_reset && TAILQ_NEXT(key, links) == nullptr)) {
         return false;
     }
     queue->waiting_bytes -= size_of(key);
@@ -191,8 +191,8 @@ bool watch_queue_take(struct watch_queue *queue, struct change *out_change)
         .reason = key->reason,
         .value = view_of(key->value.data, value_bytes),
         .user = key->user_bytes == 0
-                    ? view_of(NULL, 0)
+                    ? view_of(nullptr, 0)
                     : view_of(key->value.data + value_bytes, key->user_bytes),
-        .since = next != NULL ? next->since : queue->complete};
+        .since = next != nullptr ? next->since : queue->complete};
     return true;
 }

@@ -31,7 +31,7 @@ static struct {
 
 static bool is_mark(const char *text)
 {
-    return text != NULL && strcmp(text, MARK) == 0;
+    return text != nullptr && strcmp(text, MARK) == 0;
 }
 
 static bool has_mark(const struct cli_list *list)
@@ -75,8 +75,9 @@ static void offer(struct cs_view key, struct cs_buffer *out)
         }
     } else {
         bool is_zsh = completion.shell == SHELL_ZSH;
-        from = is_zsh && slash != NULL ? (size_t)(slash + 1 - completion.typed) : 0;
-        buffer_append(out, word, is_zsh && slash == NULL ? completion.option_bytes : 0);
+        from = is_zsh && slash != nullptr ? (size_t)(slash + 1 - completion.typed) : 0;
+        buffer_append(out, word,
+                      is_zsh && slash == nullptr ? completion.option_bytes : 0);
         buffer_append(out, key.data + from, key.bytes - from);
     }
     text_append(out, "\n");
@@ -90,7 +91,7 @@ static void offer_page(const struct consens_answer *page,
     for (uint32_t i = 0; i < page->item_count; i++) {
         struct cs_view key = view_of(page->items[i]->key, page->items[i]->key_bytes);
         size_t same = 0;
-        if (common->data == NULL) {
+        if (common->data == nullptr) {
             buffer_append(common, key.data, key.bytes);
         }
         while (same < smaller(common->bytes, key.bytes) &&
@@ -110,7 +111,7 @@ static void offer_page(const struct consens_answer *page,
  */
 static void offer_keys(consens_client_t *client, struct cs_buffer *out)
 {
-    struct cs_buffer common = {0};
+    struct cs_buffer common = {};
     consens_request_t *request =
         consens_request_list(completion.typed, strlen(completion.typed));
     consens_request_set_keys_only(request);
@@ -135,8 +136,8 @@ static void offer_keys(consens_client_t *client, struct cs_buffer *out)
 static int print_offers(struct remote *remote)
 {
     int index = completion.key_argument - 1;
-    consens_client_t *client = NULL;
-    struct cs_buffer out = {0};
+    consens_client_t *client = nullptr;
+    struct cs_buffer out = {};
     if (is_key_option(remote)) {
         completion.follows_dashes = true;
     } else if (index < 0 || index >= remote->arguments.count ||
@@ -176,7 +177,7 @@ static int complete_line(const struct shell_line *line,
 {
     int first = take_assignments(line) + 1;
     const struct cli_command *command =
-        first < line->current ? find_command(line->words[first]) : NULL;
+        first < line->current ? find_command(line->words[first]) : nullptr;
     const char *word = line->words[line->current];
     for (int i = first; i < line->current; i++) {
         completion.follows_dashes |= strcmp(line->words[i], "--") == 0;
@@ -184,7 +185,7 @@ static int complete_line(const struct shell_line *line,
     if (word[0] == '-' && !completion.follows_dashes) {
         completion.option_bytes = strcspn(word, "=") + 1;
     }
-    if (command == NULL || command->run_client == NULL ||
+    if (command == nullptr || command->run_client == nullptr ||
         completion.option_bytes > smaller(strlen(word), OPTION_BYTES)) {
         return CLI_NOT_FOUND;
     }
@@ -212,11 +213,11 @@ static void give_up(int number)
 
 int complete_keys(enum shell shell, complete_find_command *find_command)
 {
-    struct cs_buffer typed = {0};
+    struct cs_buffer typed = {};
     // One limit for all that can hang: a file, a name server, a node.
-    (void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = give_up}, NULL);
+    (void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = give_up}, nullptr);
     (void)alarm(LIMIT_S);
-    bool is_read = input_read_file(NULL, SHELL_LINE_BYTES, &typed) == 0 &&
+    bool is_read = input_read_file(nullptr, SHELL_LINE_BYTES, &typed) == 0 &&
                    typed.bytes < SHELL_LINE_BYTES;
     buffer_append(&typed, "", 1);
     completion.shell = shell;

@@ -45,12 +45,12 @@ static int fail(const struct edit *edit, const char *action, int error)
 static void name_file(struct edit *edit)
 {
     const char *slash = strrchr(edit->key, '/');
-    const char *name = slash != NULL && slash[1] != '\0' ? slash + 1 : edit->key;
+    const char *name = slash != nullptr && slash[1] != '\0' ? slash + 1 : edit->key;
     int count = snprintf(edit->path, sizeof edit->path, "%s/", edit->directory);
     size_t used = (size_t)count;
     for (size_t i = 0; i < NAME_BYTES_MAX && name[i] != '\0'; i++) {
         char byte = name[i];
-        bool is_plain = strchr(TEXT_ALPHANUMERIC, byte) != NULL ||
+        bool is_plain = strchr(TEXT_ALPHANUMERIC, byte) != nullptr ||
                         (i > 0 && (byte == '.' || byte == '-'));
         edit->path[used++] = is_plain ? byte : '_';
     }
@@ -62,18 +62,18 @@ static int write_file(struct edit *edit)
     // No other thread exists. NOLINTNEXTLINE(concurrency-mt-unsafe)
     const char *parent = getenv("TMPDIR");
     (void)snprintf(edit->directory, sizeof edit->directory, "%s/consens-edit-XXXXXX",
-                   parent != NULL && parent[0] != '\0' ? parent : "/tmp");
-    if (mkdtemp(edit->directory) == NULL) {
+                   parent != nullptr && parent[0] != '\0' ? parent : "/tmp");
+    if (mkdtemp(edit->directory) == nullptr) {
         (void)snprintf(edit->path, sizeof edit->path, "%s", edit->directory);
         return fail(edit, "created", errno);
     }
     name_file(edit);
     int handle = open(edit->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, FILE_MODE);
-    FILE *file = handle >= 0 ? fdopen(handle, "wb") : NULL;
+    FILE *file = handle >= 0 ? fdopen(handle, "wb") : nullptr;
     size_t bytes = edit->before.bytes;
-    bool is_written = file != NULL &&
+    bool is_written = file != nullptr &&
                       (bytes == 0 || fwrite(edit->before.data, 1, bytes, file) == bytes);
-    is_written = file != NULL && fclose(file) == 0 && is_written;
+    is_written = file != nullptr && fclose(file) == 0 && is_written;
     return is_written ? CLI_OK : fail(edit, "written", errno);
 }
 
@@ -114,13 +114,13 @@ static int read_file(struct edit *edit)
 static void remove_files(const struct edit *edit)
 {
     DIR *listing = opendir(edit->directory);
-    if (listing == NULL) {
+    if (listing == nullptr) {
         return;
     }
-    const struct dirent *entry = NULL;
+    const struct dirent *entry = nullptr;
     // No other thread uses this DIR, so readdir() is safe.
     // cppcheck-suppress readdirCalled
-    while ((entry = readdir(listing)) != NULL) {          // NOLINT(concurrency-mt-unsafe)
+    while ((entry = readdir(listing)) != nullptr) {       // NOLINT(concurrency-mt-unsafe)
         (void)unlinkat(dirfd(listing), entry->d_name, 0); // fails for "." and ".."
     }
     (void)closedir(listing);
@@ -135,7 +135,7 @@ static const char *find_editor(void)
     for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
         // No other thread exists. NOLINTNEXTLINE(concurrency-mt-unsafe)
         const char *editor = getenv(NAMES[i]);
-        if (editor != NULL && editor[0] != '\0') {
+        if (editor != nullptr && editor[0] != '\0') {
             return editor;
         }
     }
@@ -153,14 +153,14 @@ static void handle_interrupts(void (*handler)(int number))
 {
     struct sigaction action = {.sa_handler = handler, .sa_flags = SA_RESTART};
     (void)sigemptyset(&action.sa_mask);
-    (void)sigaction(SIGINT, &action, NULL);
-    (void)sigaction(SIGQUIT, &action, NULL);
+    (void)sigaction(SIGINT, &action, nullptr);
+    (void)sigaction(SIGQUIT, &action, nullptr);
 }
 
 static int run_editor(const struct edit *edit)
 {
     const char *editor = find_editor();
-    struct cs_buffer script = {0};
+    struct cs_buffer script = {};
     static const char end[] = " \"$1\"";
     text_append(&script, editor);
     buffer_append(&script, end, sizeof end);
@@ -168,7 +168,7 @@ static int run_editor(const struct edit *edit)
     char option[] = "-c";
     char path[sizeof edit->path];
     memcpy(path, edit->path, sizeof path);
-    char *const argv[] = {shell, option, (char *)script.data, shell, path, NULL};
+    char *const argv[] = {shell, option, (char *)script.data, shell, path, nullptr};
     const struct child child = {.command = "edit", .argv = argv, .input = -1};
     handle_interrupts(ignore);
     pid_t pid = child_start(&child);
@@ -188,9 +188,9 @@ static int run_editor(const struct edit *edit)
 
 static int read_key(struct edit *edit)
 {
-    consens_future_t *future = NULL;
+    consens_future_t *future = nullptr;
     consens_request_t *request = consens_request_get(edit->key, strlen(edit->key));
-    int code = remote_call(edit->remote, request, NULL, &future);
+    int code = remote_call(edit->remote, request, nullptr, &future);
     if (code != CLI_OK) {
         return code;
     }
@@ -244,10 +244,10 @@ static int change(struct edit *edit)
     return code == CLI_OK ? read_code : code;
 }
 
-const struct cli_option cli_edit_options[] = {{"allow-empty", NULL,
+const struct cli_option cli_edit_options[] = {{"allow-empty", nullptr,
                                                CLI_FIELD(struct remote, allows_empty),
                                                "store the text even if it is empty"},
-                                              {0}};
+                                              {}};
 
 int cli_run_edit(struct remote *remote)
 {

@@ -29,7 +29,7 @@ read_file(const struct remote *remote, const char *path, struct cs_buffer *out)
 {
     bool is_stdin = strcmp(path, "-") == 0;
     const char *name = is_stdin ? "stdin" : path;
-    int error = input_read_file(is_stdin ? NULL : path, READ_BYTES, out);
+    int error = input_read_file(is_stdin ? nullptr : path, READ_BYTES, out);
     if (error != 0) {
         log_message("consens %s: %s cannot be read: %s", remote->command, name,
                     files_strerror(error).text);
@@ -49,14 +49,15 @@ read_file(const struct remote *remote, const char *path, struct cs_buffer *out)
 /* Returns false after printing an error. */
 static bool read_value(const struct remote *remote, struct cs_buffer *out)
 {
-    if (remote->file != NULL) {
+    if (remote->file != nullptr) {
         return read_file(remote, remote->file, out);
     }
-    const char *word = remote->text != NULL ? remote->text : remote->arguments.values[1];
-    if (remote->text == NULL && strcmp(word, "-") == 0) {
+    const char *word =
+        remote->text != nullptr ? remote->text : remote->arguments.values[1];
+    if (remote->text == nullptr && strcmp(word, "-") == 0) {
         return read_file(remote, word, out);
     }
-    if (remote->text == NULL && word[0] == '@') {
+    if (remote->text == nullptr && word[0] == '@') {
         log_message("consens %s: a value that begins with \"@\" could be a file or a "
                     "text: use --file FILE or --text WORD",
                     remote->command);
@@ -74,10 +75,10 @@ static void print(const struct remote *remote, const struct consens_answer *answ
 {
     enum op_returns returns = op_row_of(remote->operation)->returns;
     bool is_stored = returns == RETURNS_DATA || remote->flags[OPTION_PREV];
-    bool has_value = is_stored || (answer->value != NULL && returns != RETURNS_STATUS);
+    bool has_value = is_stored || (answer->value != nullptr && returns != RETURNS_STATUS);
     const void *bytes = has_value ? answer->value : answer->word;
     size_t count = has_value ? answer->value_bytes : strlen(answer->word);
-    struct cs_buffer shown = {0};
+    struct cs_buffer shown = {};
     if (terminal_is(stdout)) {
         escape_append_lines(&shown, view_of(bytes, count));
         if (is_stored &&
@@ -97,7 +98,7 @@ static void print(const struct remote *remote, const struct consens_answer *answ
 static void print_items(const struct remote *remote, const struct consens_answer *answer)
 {
     const struct consens_result details = items_details_of(answer);
-    struct cs_buffer lines = {0};
+    struct cs_buffer lines = {};
     (void)remote;
     items_put_lines(&lines, &details);
     console_print(&lines);
@@ -106,7 +107,7 @@ static void print_items(const struct remote *remote, const struct consens_answer
 static bool
 parse_amount(const struct remote *remote, const char *word, int64_t *out_amount)
 {
-    char *end = NULL;
+    char *end = nullptr;
     errno = 0;
     long long amount = strtoll(word, &end, 10);
     bool is_number = end != word && *end == '\0' && errno == 0;
@@ -124,19 +125,19 @@ static bool read_amount(const struct remote *remote, int64_t *out_amount)
     const char *negative = remote->negative;
     bool has_argument = remote->arguments.count > 1;
     const char *word = has_argument ? remote->arguments.values[1] : negative;
-    if (has_argument && negative != NULL) {
+    if (has_argument && negative != nullptr) {
         log_message("consens %s: unexpected argument \"%s\"; it takes a key and a number",
                     remote->command, negative);
         return false;
     }
     *out_amount = 1;
-    return word == NULL || parse_amount(remote, word, out_amount);
+    return word == nullptr || parse_amount(remote, word, out_amount);
 }
 
 int cli_run_operation(struct remote *remote)
 {
     uint32_t operation = remote->operation;
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     int64_t amount = 0;
     const char *key = remote->arguments.values[0];
     if (operation == OP_ADD && !remote->is_json && !terminal_is(stdout) &&

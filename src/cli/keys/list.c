@@ -31,16 +31,16 @@
 #include <unistd.h>
 
 const struct cli_option cli_list_options[] = {
-    {"long", NULL, CLI_FIELD(struct remote, shows_all), .letter = 'l',
+    {"long", nullptr, CLI_FIELD(struct remote, shows_all), .letter = 'l',
      .help = "print each key with its TTL, revision and value"},
-    {"null", NULL, CLI_FIELD(struct remote, ends_with_zero), .letter = '0',
+    {"null", nullptr, CLI_FIELD(struct remote, ends_with_zero), .letter = '0',
      .help = "end each key with a zero byte, for xargs -0"},
-    {"sizes", NULL, CLI_FIELD(struct remote, shows_sizes),
+    {"sizes", nullptr, CLI_FIELD(struct remote, shows_sizes),
      .help = "print the bytes and the number of keys of each group.\n"
              "The default delimiter is /"},
     {"from", "BACKUP", CLI_FIELD(struct remote, backup),
      .help = "with --sizes, read this file instead of a cluster"},
-    {0},
+    {},
 };
 
 const struct cli_option cli_export_options[] = {
@@ -48,7 +48,7 @@ const struct cli_option cli_export_options[] = {
      .help = "read a backup, or a snapshot of etcd, instead of\n"
              "a cluster. In a directory: the cluster's newest\n"
              "backup, or the last one before --at"},
-    {0},
+    {},
 };
 
 struct list_output {
@@ -76,7 +76,7 @@ static void put_name(struct list_output *listing, struct cs_view name)
 {
     struct cs_buffer *out = &listing->spool.tail;
     const char end = listing->remote->ends_with_zero ? '\0' : '\n';
-    const char *advice = memchr(name.data, 0, name.bytes) != NULL
+    const char *advice = memchr(name.data, 0, name.bytes) != nullptr
                              ? "use --json or -l"
                              : "add -0 for xargs -0, or use --json";
     buffer_append(out, name.data, name.bytes);
@@ -157,11 +157,11 @@ static void add_to_group(struct list_output *listing, const struct response_item
     const char *given = listing->remote->values[OPTION_DELIMITER];
     struct cs_view name = item->key;
     size_t from = range_common_prefix(listing->range).bytes;
-    const uint8_t *end =
-        from < name.bytes
-            ? memchr(name.data + from, given != NULL ? given[0] : '/', name.bytes - from)
-            : NULL;
-    name.bytes = end != NULL ? (size_t)(end - name.data) + 1 : name.bytes;
+    const uint8_t *end = from < name.bytes
+                             ? memchr(name.data + from, given != nullptr ? given[0] : '/',
+                                      name.bytes - from)
+                             : nullptr;
+    name.bytes = end != nullptr ? (size_t)(end - name.data) + 1 : name.bytes;
     if (view_compare(name, view_of_buffer(&listing->group)) != 0) {
         end_group(listing);
         buffer_append(&listing->group, name.data, name.bytes);
@@ -178,7 +178,7 @@ static void write_out(struct list_output *listing)
     bool is_read = true;
     console_clear_progress();
     while ((is_read = spool_read(&listing->spool, &at, &chunk)) && chunk.bytes > 0) {
-        if (listing->table.heading != NULL) {
+        if (listing->table.heading != nullptr) {
             buffer_append(&listing->table.rows, chunk.data, chunk.bytes);
             table_print(&listing->table);
         } else {
@@ -264,7 +264,7 @@ int list_load_backup(const char *command, const char *path, struct backup *out_b
     const struct backup_source source = {.path = path,
                                          .settings = &settings,
                                          .progress = &progress};
-    struct error error = {0};
+    struct error error = {};
     const int code = backup_check_wrapping(path, &error)
                          ? backup_read(&source, out_backup, &error)
                          : CLI_USAGE;
@@ -276,9 +276,9 @@ int list_load_backup(const char *command, const char *path, struct backup *out_b
 static int print_backup(struct list_output *listing)
 {
     const struct remote *remote = listing->remote;
-    struct backup backup = {0};
+    struct backup backup = {};
     for (int id = 0; id < OPTION_COUNT; id++) {
-        if (remote->values[id] != NULL && id != OPTION_END && id != OPTION_DELIMITER &&
+        if (remote->values[id] != nullptr && id != OPTION_END && id != OPTION_DELIMITER &&
             id != OPTION_TIMEOUT) {
             log_message("consens %s: --from reads the one revision of a file; "
                         "select keys only by a prefix and --end",
@@ -302,15 +302,15 @@ print_keys(struct remote *remote, struct key_scan *scan, struct list_output *lis
     if (code != CLI_OK) {
         return code;
     }
-    scan->prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : NULL;
+    scan->prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : nullptr;
     scan->visit = remote->flags[OPTION_COUNT_KEYS] ? print_count : print_page;
     scan->context = listing;
     listing->remote = remote;
     listing->range = (struct key_range){view_of_text(scan->prefix),
                                         view_of_text(remote->values[OPTION_END])};
-    code = remote->backup != NULL ? print_backup(listing)
-                                  : remote_connect(remote, &listing->client);
-    if (listing->client != NULL) {
+    code = remote->backup != nullptr ? print_backup(listing)
+                                     : remote_connect(remote, &listing->client);
+    if (listing->client != nullptr) {
         code = key_scan_run(remote, listing->client, scan);
     }
     if (code == CLI_OK && listing->code == CLI_OK) {
@@ -336,7 +336,7 @@ static bool read_page_options(const struct remote *remote, uint64_t *out_limit)
     if (!remote_read_number(remote, OPTION_LIMIT, rule, out_limit)) {
         return false;
     }
-    if (remote->values[OPTION_DELIMITER] != NULL &&
+    if (remote->values[OPTION_DELIMITER] != nullptr &&
         strlen(remote->values[OPTION_DELIMITER]) != 1) {
         log_message("consens %s: --delimiter: \"%.64s\" is invalid: expected one "
                     "ASCII character, such as /",
@@ -352,15 +352,15 @@ static bool check_long(const struct remote *remote)
     const char *other = remote->is_json                    ? "json"
                         : remote->flags[OPTION_COUNT_KEYS] ? "count"
                         : remote->shows_sizes              ? "sizes"
-                        : remote->backup != NULL           ? "from"
-                                                           : NULL;
-    if (other != NULL) {
+                        : remote->backup != nullptr        ? "from"
+                                                           : nullptr;
+    if (other != nullptr) {
         log_message("consens ls: -l excludes --%s; %s", other,
-                    remote->backup != NULL
+                    remote->backup != nullptr
                         ? "\"consens export --from BACKUP\" prints a backup's values"
                         : "each selects a format, so omit one of them");
     }
-    return other == NULL;
+    return other == nullptr;
 }
 
 static struct table table_for(const struct remote *remote,
@@ -373,7 +373,7 @@ static struct table table_for(const struct remote *remote,
     // The last group comes after the last page, and must not shift the columns.
     return remote->shows_sizes && !remote->is_json
                ? table_of(">    SIZE\t>    KEYS\tNAME")
-               : (struct table){0};
+               : (struct table){};
 }
 
 int cli_run_list(struct remote *remote)
@@ -391,7 +391,7 @@ int cli_run_list(struct remote *remote)
         return CLI_USAGE;
     }
     if (remote->shows_sizes ? remote->flags[OPTION_COUNT_KEYS] || scan.limit > 0
-                            : remote->backup != NULL) {
+                            : remote->backup != nullptr) {
         log_message("consens ls: %s", remote->shows_sizes
                                           ? "--sizes excludes --count and --limit"
                                           : "--from needs --sizes");

@@ -34,7 +34,7 @@ static consens_request_t *build(const struct remote *remote,
 {
     const struct condition *condition = branches->conditions;
     const struct operation *operation = branches->operations;
-    consens_request_t *parts[LIMIT_CASES] = {0};
+    consens_request_t *parts[LIMIT_CASES] = {};
     for (uint32_t i = 0; i < branches->count; i++) {
         parts[i] = consens_request_txn();
         for (uint32_t k = 0; k < branches->sizes[i].condition_count; k++) {
@@ -56,10 +56,10 @@ static consens_request_t *build(const struct remote *remote,
 static consens_request_t *read_txn(const struct remote *remote, struct cs_view text)
 {
     struct branches_storage *storage = alloc_bytes(sizeof *storage);
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     struct branches branches;
     char reason[IN_JSON_REASON_BYTES] = "";
-    consens_request_t *request = NULL;
+    consens_request_t *request = nullptr;
     static_assert((int)TXN_REASON_BYTES == (int)IN_JSON_REASON_BYTES, "one buffer");
     if (in_json_read(text, &packed, reason) &&
         txn_unpack(view_of_buffer(&packed), storage, &branches, reason)) {
@@ -76,12 +76,12 @@ static consens_request_t *read_txn(const struct remote *remote, struct cs_view t
 
 static void put_result(struct json *json, const struct consens_result *result)
 {
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     json_put_text(json, "code", consens_code_word(result->code));
     json_put_u64(json, "item_revision", result->item_revision);
     json_put_u64(json, "created_revision", result->created_revision);
     json_put_u64(json, "version", result->version);
-    if (result->value != NULL) {
+    if (result->value != nullptr) {
         json_put_bytes_flat(json, "value", view_of(result->value, result->value_bytes));
     }
     items_put_details(json, result);
@@ -90,11 +90,11 @@ static void put_result(struct json *json, const struct consens_result *result)
 
 static void print_json(const struct remote *remote, const struct consens_answer *answer)
 {
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     struct json json = json_open_line(&line);
     json_put_text(&json, "code", answer->word);
     json_put_u64(&json, "revision", answer->revision);
-    if (answer->branch != NULL) {
+    if (answer->branch != nullptr) {
         json_put_text(&json, "branch", answer->branch);
     }
     json_open_array(&json, "results");
@@ -120,8 +120,8 @@ static void put_items(struct cs_buffer *out, const struct consens_result *result
 /* Prints one line per operation: its outcome, then its value and its items if it has them. */
 static void print_text(const struct remote *remote, const struct consens_answer *answer)
 {
-    struct cs_buffer out = {0};
-    if (answer->branch != NULL && strcmp(answer->branch, "then") != 0) {
+    struct cs_buffer out = {};
+    if (answer->branch != nullptr && strcmp(answer->branch, "then") != 0) {
         // On stderr, because scripts expect one line of stdout per operation.
         log_message("consens %s: a condition failed: branch %s ran", remote->command,
                     answer->branch);
@@ -130,7 +130,7 @@ static void print_text(const struct remote *remote, const struct consens_answer 
         const struct consens_result *result = answer->results[i];
         const char *word = consens_code_word(result->code);
         buffer_append(&out, word, strlen(word));
-        buffer_append(&out, " ", result->value != NULL);
+        buffer_append(&out, " ", result->value != nullptr);
         escape_append(&out, view_of(result->value, result->value_bytes));
         put_items(&out, result);
         buffer_append(&out, "\n", 1);
@@ -140,14 +140,15 @@ static void print_text(const struct remote *remote, const struct consens_answer 
 
 int cli_run_txn(struct remote *remote)
 {
-    struct input input = {0};
-    struct cs_buffer text = {0};
+    struct input input = {};
+    struct cs_buffer text = {};
     bool is_read = input_open(&input, remote) &&
                    input_read_all(&input, remote, TEXT_BYTES_MAX, &text);
     input_close(&input);
-    consens_request_t *request = is_read ? read_txn(remote, view_of_buffer(&text)) : NULL;
+    consens_request_t *request =
+        is_read ? read_txn(remote, view_of_buffer(&text)) : nullptr;
     buffer_fini(&text);
-    if (request == NULL) {
+    if (request == nullptr) {
         return CLI_USAGE;
     }
     remote->arguments.count = 0; // the file name must not be printed as a key

@@ -10,8 +10,8 @@
 // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
 static bool ask_for_password(struct account_text *account, struct error *out_error)
 {
-    char *typed = terminal_is(stdin) ? getpass("Password: ") : NULL;
-    if (typed == NULL) {
+    char *typed = terminal_is(stdin) ? getpass("Password: ") : nullptr;
+    if (typed == nullptr) {
         return error_set(out_error, "the user has no password; set CONSENS_PASSWORD, or "
                                     "write --user NAME:PASSWORD");
     }
@@ -23,25 +23,25 @@ static bool ask_for_password(struct account_text *account, struct error *out_err
 /* The variables are read verbatim, because a password may have any spaces and quotes. */
 bool account_read(const char *option, struct account_text *out, struct error *out_error)
 {
-    const char *text = option != NULL ? option : getenv("CONSENS_USER");
-    if (option == NULL && (text == NULL || text[0] == '\0')) {
+    const char *text = option != nullptr ? option : getenv("CONSENS_USER");
+    if (option == nullptr && (text == nullptr || text[0] == '\0')) {
         return true;
     }
     size_t name_bytes = strcspn(text, ":");
     if (name_bytes == 0 || name_bytes > LIMIT_USER_NAME_BYTES) {
         return error_set(
             out_error, "%s needs NAME or NAME:PASSWORD, with a name of 1 to %d bytes",
-            option != NULL ? "--user" : "CONSENS_USER", LIMIT_USER_NAME_BYTES);
+            option != nullptr ? "--user" : "CONSENS_USER", LIMIT_USER_NAME_BYTES);
     }
     (void)snprintf(out->name, sizeof out->name, "%.*s", (int)name_bytes, text);
     char *colon = (strchr)(text, ':'); // glibc's macro would return a const pointer
-    const char *password = colon != NULL ? colon + 1 : getenv("CONSENS_PASSWORD");
-    if (password == NULL) {
+    const char *password = colon != nullptr ? colon + 1 : getenv("CONSENS_PASSWORD");
+    if (password == nullptr) {
         return ask_for_password(out, out_error);
     }
     (void)snprintf(out->password, sizeof out->password, "%.*s", PASSWORD_BYTES_MAX,
                    password);
-    if (option != NULL && colon != NULL) { // hides it from the list of processes
+    if (option != nullptr && colon != nullptr) { // hides it from the list of processes
         memset(colon + 1, 'x', strlen(password));
     }
     return true;
@@ -54,7 +54,7 @@ bool account_read(const char *option, struct account_text *out, struct error *ou
 bool account_is_bare_variable(void)
 {
     const char *name = getenv("CONSENS_USER");
-    return name != NULL && name[0] != '\0' && strchr(name, ':') == NULL &&
-           getenv("CONSENS_PASSWORD") == NULL;
+    return name != nullptr && name[0] != '\0' && strchr(name, ':') == nullptr &&
+           getenv("CONSENS_PASSWORD") == nullptr;
 }
 // NOLINTEND(concurrency-mt-unsafe)

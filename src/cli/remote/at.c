@@ -56,7 +56,7 @@ static consens_request_t *request_at(const struct remote *remote, uint64_t time_
 {
     consens_request_t *request =
         request_keys(remote, remote->operation == OP_GET ? OP_HEAD : OP_LIST);
-    if (request != NULL) {
+    if (request != nullptr) {
         request_set_option(request, OPTION_AT, (struct option_value){.number = time_s});
     }
     return request;
@@ -150,20 +150,20 @@ int at_resolve(struct remote *remote, const char *text, uint64_t *out_revision)
 {
     const uint64_t now_s = clock_wall_us() / 1000000;
     uint64_t time_s = 0;
-    struct error error = {0};
+    struct error error = {};
     if (!local_time_parse(text, now_s, &time_s, &error)) {
         log_message("consens %s: --at: \"%.64s\" %s", remote->command, text, error.text);
         return CLI_USAGE;
     }
-    struct cluster_query query = {0};
+    struct cluster_query query = {};
     consens_request_t *request = request_at(remote, time_s);
-    int code = request != NULL ? cluster_query_open(remote, &query) : CLI_USAGE;
+    int code = request != nullptr ? cluster_query_open(remote, &query) : CLI_USAGE;
     code = code == CLI_OK ? ask(remote, &query, request, out_revision) : code;
     if (code == CLI_OK) {
         log_message("consens %s: %s is revision %" PRIu64, remote->command,
                     local_time_format(time_s).text, *out_revision);
-        consens_client_t *client = NULL; // prefers the node that knew the time
-        if (strchr(text, ':') != NULL && remote_connect(remote, &client) == CLI_OK) {
+        consens_client_t *client = nullptr; // prefers the node that knew the time
+        if (strchr(text, ':') != nullptr && remote_connect(remote, &client) == CLI_OK) {
             warn_of_near_writes(remote, client, time_s, *out_revision);
             consens_client_destroy(&client);
         }
@@ -183,12 +183,12 @@ int at_resolve(struct remote *remote, const char *text, uint64_t *out_revision)
 /* Rewrites --at as --revision, so that the rest of the command need not know about times. */
 int at_apply(struct remote *remote)
 {
-    if (remote->values[OPTION_AT] == NULL) {
+    if (remote->values[OPTION_AT] == nullptr) {
         return CLI_OK;
     }
-    if (remote->values[OPTION_REVISION] != NULL || remote->backup != NULL) {
+    if (remote->values[OPTION_REVISION] != nullptr || remote->backup != nullptr) {
         log_message("consens %s: use either --at or %s", remote->command,
-                    remote->backup != NULL ? "--from" : "--revision");
+                    remote->backup != nullptr ? "--from" : "--revision");
         return CLI_USAGE;
     }
     uint64_t revision = 0;

@@ -14,10 +14,11 @@ enum { PROBE_MS = 2000 }; // the delay for each node that is down
 /* Connects to any node. The others are contacted only if cluster_query_ask() needs them. */
 int cluster_query_open(const struct remote *remote, struct cluster_query *out)
 {
-    *out = (struct cluster_query){0};
+    *out = (struct cluster_query){};
     int code = target_find(remote->command, &remote->target, &out->target);
-    out->client = code == CLI_OK ? target_connect(&out->target, TARGET_ANY_NODE) : NULL;
-    return code == CLI_OK && out->client == NULL ? CLI_USAGE : code;
+    out->client =
+        code == CLI_OK ? target_connect(&out->target, TARGET_ANY_NODE) : nullptr;
+    return code == CLI_OK && out->client == nullptr ? CLI_USAGE : code;
 }
 
 void cluster_query_close(struct cluster_query *query)
@@ -43,19 +44,20 @@ static void add_endpoint(struct endpoints *endpoints, const struct endpoint *end
 static uint64_t probe(consens_client_t *client, struct target *target)
 {
     consens_future_t *future =
-        remote_send_timed(client, remote_request(OP_ENDPOINTS, NULL), PROBE_MS);
+        remote_send_timed(client, remote_request(OP_ENDPOINTS, nullptr), PROBE_MS);
     const struct consens_answer *answer = consens_future_get(future);
-    struct endpoints_report report = {0};
-    struct endpoints members = {0};
+    struct endpoints_report report = {};
+    struct endpoints members = {};
     bool is_valid =
         answer->code == CONSENS_OK &&
         endpoints_report_unpack(view_of(answer->value, answer->value_bytes), &report);
     char address
         [HOST_ADDRESS_BYTES]; // where a tunnel is needed, no client port is in reach
-    if (is_valid && target != NULL && !client_copy_transport_address(client, address)) {
+    if (is_valid && target != nullptr &&
+        !client_copy_transport_address(client, address)) {
         const struct endpoint *given = &target->endpoints.items[0];
         bool is_local = address_is_loopback(&given->address) ||
-                        strstr(given->name, "//localhost:") != NULL;
+                        strstr(given->name, "//localhost:") != nullptr;
         discovery_list(&report, &target->credential, is_local, &members);
         for (uint32_t i = 0; i < members.count; i++) {
             add_endpoint(&target->endpoints, &members.items[i]);
@@ -68,14 +70,14 @@ static uint64_t probe(consens_client_t *client, struct target *target)
 /* Revisions mean nothing in another cluster, so this file and `rollback` compare this number. */
 uint64_t cluster_query_identify(consens_client_t *client)
 {
-    return probe(client, NULL);
+    return probe(client, nullptr);
 }
 
 uint64_t cluster_query_identify_anew(const struct remote *remote)
 {
-    consens_client_t *client = NULL;
+    consens_client_t *client = nullptr;
     const uint64_t cluster =
-        remote_connect(remote, &client) == CLI_OK ? probe(client, NULL) : 0;
+        remote_connect(remote, &client) == CLI_OK ? probe(client, nullptr) : 0;
     consens_client_destroy(&client);
     return cluster;
 }
@@ -97,7 +99,7 @@ static consens_client_t *reach(struct cluster_query *query, uint32_t index)
     if ((query->tried_mask >> index & 1u) == 0) {
         query->tried_mask |= 1u << index;
         *client = target_connect(&query->target, 1u << index);
-        if (*client != NULL && cluster_query_identify(*client) != query->cluster) {
+        if (*client != nullptr && cluster_query_identify(*client) != query->cluster) {
             consens_client_destroy(client);
         }
     }
@@ -119,10 +121,10 @@ consens_client_t *cluster_query_ask(struct cluster_query *query,
     if (!query->has_listed) {
         query->has_listed = true;
         query->cluster =
-            probe(query->client, discovery_is_allowed() ? &query->target : NULL);
+            probe(query->client, discovery_is_allowed() ? &query->target : nullptr);
     }
     for (uint32_t i = 0; query->cluster != 0 && i < query->target.endpoints.count; i++) {
-        if (reach(query, i) == NULL) {
+        if (reach(query, i) == nullptr) {
             continue;
         }
         consens_future_t *other = consens_send(query->clients[i], request);
@@ -138,5 +140,5 @@ consens_client_t *cluster_query_ask(struct cluster_query *query,
         }
         consens_future_destroy(&other);
     }
-    return NULL;
+    return nullptr;
 }

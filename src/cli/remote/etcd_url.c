@@ -68,7 +68,7 @@ static enum consens_code code_of(enum fetch_outcome outcome)
 
 static const char *choose(const char *option, const char *variable, char *storage)
 {
-    return option != NULL ? option : environment_read(variable, storage);
+    return option != nullptr ? option : environment_read(variable, storage);
 }
 
 /* As in etcdctl, an endpoint may lack its scheme. */
@@ -82,8 +82,8 @@ static bool read_endpoint(struct endpoint *endpoint, struct error *out_reason)
 static bool is_https(const struct etcd_url *url, const struct endpoint *endpoint)
 {
     return url_is_https(endpoint) ||
-           (endpoint->locate == NULL &&
-            (url->request.authority != NULL || url->request.certificate != NULL));
+           (endpoint->locate == nullptr &&
+            (url->request.authority != nullptr || url->request.certificate != nullptr));
 }
 
 /*
@@ -95,12 +95,12 @@ fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_
 {
     const struct endpoint *endpoint = &url->endpoints.items[url->index];
     struct fetch_request request = url->request;
-    struct address_list found = {0};
-    struct error reason = {0};
+    struct address_list found = {};
+    struct error reason = {};
     enum fetch_outcome outcome = FETCH_DOWN;
     request.url = endpoint->name;
     request.is_https = is_https(url, endpoint);
-    *out = (struct fetch_response){0};
+    *out = (struct fetch_response){};
     (void)address_look_up_all(&endpoint->address, &found, &reason);
     for (uint32_t i = 0; i < found.count && outcome == FETCH_DOWN; i++) {
         request.address = endpoint->address;
@@ -131,7 +131,7 @@ fetch_any(struct etcd_url *url, struct fetch_response *out, struct error *out_wh
 {
     enum fetch_outcome outcome = fetch(url, out, out_why);
     for (uint32_t i = 1; i < url->endpoints.count && outcome == FETCH_DOWN; i++) {
-        struct error why = {0};
+        struct error why = {};
         url->index = (url->index + 1) % url->endpoints.count;
         outcome = fetch(url, out, &why);
         error_add(out_why, "; %s", why.text);
@@ -142,16 +142,16 @@ fetch_any(struct etcd_url *url, struct fetch_response *out, struct error *out_wh
 static const char *message_of(const struct fetch_response *response)
 {
     const char *message = json_string_value(json_object_get(response->body, "message"));
-    return message != NULL ? message : "it does not respond like a consens node";
+    return message != nullptr ? message : "it does not respond like a consens node";
 }
 
 static int refuse(const struct etcd_url *url, struct fetch_response *response)
 {
     const char *message = message_of(response);
     bool is_denied = response->status == 401 || response->status == 403 ||
-                     strstr(message, "user name is empty") != NULL ||
-                     strstr(message, "authentication failed") != NULL;
-    struct error why = {0};
+                     strstr(message, "user name is empty") != nullptr ||
+                     strstr(message, "authentication failed") != nullptr;
+    struct error why = {};
     (void)error_set(&why, "%s: %s%s", url->endpoints.items[url->index].name, message,
                     is_denied                 ? DENIAL_ADVICE
                     : response->status == 404 ? ". Pass a client URL of consens"
@@ -170,14 +170,14 @@ static int exchange(struct etcd_url *url,
                     const char *body,
                     struct fetch_response *out)
 {
-    struct error why = {0};
+    struct error why = {};
     url->request.path = path;
     url->request.body = body;
     enum fetch_outcome outcome = fetch_any(url, out, &why);
     if (outcome == FETCH_OK) {
         return CLI_OK;
     }
-    return outcome == FETCH_DOWN && body != NULL && !url->only_reads
+    return outcome == FETCH_DOWN && body != nullptr && !url->only_reads
                ? fail(url, CLI_UNKNOWN, &why)
                : fail_request(url, code_of(outcome), &why);
 }
@@ -193,17 +193,17 @@ static int log_in(struct etcd_url *url)
         json_pack("{ssss}", "name", url->account.name, "password", url->account.password);
     char *body = json_dumps(login, 0);
     int code =
-        exchange(url, "/v3/auth/authenticate", body != NULL ? body : "{}", &response);
+        exchange(url, "/v3/auth/authenticate", body != nullptr ? body : "{}", &response);
     json_decref(login);
     free(body);
     if (code != CLI_OK) {
         return code;
     }
     const char *token = json_string_value(json_object_get(response.body, "token"));
-    if (token == NULL && strstr(message_of(&response), "not enabled") == NULL) {
+    if (token == nullptr && strstr(message_of(&response), "not enabled") == nullptr) {
         return refuse(url, &response);
     }
-    (void)snprintf(url->token, sizeof url->token, "%s", token != NULL ? token : "");
+    (void)snprintf(url->token, sizeof url->token, "%s", token != nullptr ? token : "");
     json_decref(response.body);
     return CLI_OK;
 }
@@ -215,17 +215,17 @@ static int find_credential(struct etcd_url *url)
     const char *user = getenv("ETCDCTL_USER");
     const char *password = getenv("ETCDCTL_PASSWORD");
     char text[ENVIRONMENT_TEXT_BYTES];
-    struct error why = {0};
-    const char *token =
-        choose(target->token_file != NULL ? target->token : NULL, "CONSENS_TOKEN", text);
+    struct error why = {};
+    const char *token = choose(target->token_file != nullptr ? target->token : nullptr,
+                               "CONSENS_TOKEN", text);
     url->account = target->account;
     url->request.token = url->token;
-    if (url->account.name[0] == '\0' && token != NULL) {
+    if (url->account.name[0] == '\0' && token != nullptr) {
         (void)snprintf(url->token, sizeof url->token, "%.*s", TOKEN_TEXT_BYTES, token);
         url->request.is_token_secret = true;
-    } else if (url->account.name[0] == '\0' && user != NULL && user[0] != '\0') {
-        (void)snprintf(text, sizeof text, "%s%s%s", user, password != NULL ? ":" : "",
-                       password != NULL ? password : "");
+    } else if (url->account.name[0] == '\0' && user != nullptr && user[0] != '\0') {
+        (void)snprintf(text, sizeof text, "%s%s%s", user, password != nullptr ? ":" : "",
+                       password != nullptr ? password : "");
         if (!account_read(text, &url->account, &why)) {
             return fail(url, CLI_USAGE, &why);
         }
@@ -239,9 +239,9 @@ static bool prepare(const struct remote *remote, const char *list, struct etcd_u
 {
     static char variables[3][ENVIRONMENT_TEXT_BYTES]; // a probe may outlast `out`
     const struct tls_options *tls = &remote->tls;
-    struct error ignored = {0};
+    struct error ignored = {};
     *out = (struct etcd_url){.remote = remote};
-    if (list == NULL || strstr(list, "tcp://") != NULL ||
+    if (list == nullptr || strstr(list, "tcp://") != nullptr ||
         !endpoints_parse_with(read_endpoint, list, &out->endpoints, &ignored)) {
         return false;
     }
@@ -249,8 +249,9 @@ static bool prepare(const struct remote *remote, const char *list, struct etcd_u
     out->request = (struct fetch_request){
         .path = "/-/live",
         .patience_ms = FETCH_PATIENCE_MS,
-        .authority = choose(tls->authority != NULL ? tls->authority : remote->target.ca,
-                            "ETCDCTL_CACERT", variables[0]),
+        .authority =
+            choose(tls->authority != nullptr ? tls->authority : remote->target.ca,
+                   "ETCDCTL_CACERT", variables[0]),
         .certificate = choose(tls->certificate, "ETCDCTL_CERT", variables[1]),
         .key = choose(tls->key, "ETCDCTL_KEY", variables[2])};
     return true;
@@ -272,13 +273,13 @@ struct observation { // the data of one endpoint's task
 /* True if etcd itself has sent this response. Its other paths are not ours. */
 static bool is_from_etcd(struct etcd_url *url, const struct fetch_response *probed)
 {
-    struct fetch_response response = {0};
-    struct error ignored = {0};
-    if (probed->status == 404 && probed->body == NULL) {
+    struct fetch_response response = {};
+    struct error ignored = {};
+    if (probed->status == 404 && probed->body == nullptr) {
         url->request.path = "/version";
         (void)fetch(url, &response, &ignored);
     }
-    bool has_version = json_object_get(response.body, "etcdserver") != NULL;
+    bool has_version = json_object_get(response.body, "etcdserver") != nullptr;
     json_decref(response.body);
     return has_version;
 }
@@ -292,7 +293,8 @@ static void ask_cluster_id(struct observation *seen)
     (void)fetch(&seen->url, &response, &ignored);
     const char *id = json_string_value(
         json_object_get(json_object_get(response.body, "header"), "cluster_id"));
-    (void)snprintf(seen->cluster_id, sizeof seen->cluster_id, "%s", id != NULL ? id : "");
+    (void)snprintf(seen->cluster_id, sizeof seen->cluster_id, "%s",
+                   id != nullptr ? id : "");
     json_decref(response.body);
 }
 
@@ -331,7 +333,7 @@ struct probe {
 static const struct observation *take(struct probe *probe, uint32_t index)
 {
     int error = 0;
-    if (probe->seen[index] == NULL && task_take(probe->tasks[index], &error)) {
+    if (probe->seen[index] == nullptr && task_take(probe->tasks[index], &error)) {
         probe->seen[index] = task_data(probe->tasks[index]);
     }
     return probe->seen[index];
@@ -373,14 +375,14 @@ static uint32_t await_node(struct probe *probe)
         bool is_pending = false;
         for (uint32_t i = 0; i < probe->count; i++) {
             const struct observation *seen = take(probe, i);
-            enum server server = seen != NULL ? seen->server : SERVER_SILENT;
+            enum server server = seen != nullptr ? seen->server : SERVER_SILENT;
             // For a native port, libconsens gives the head start.
             bool may_pass = !is_pending || now_ms >= since_ms + HEAD_START_MS ||
                             (server == SERVER_NATIVE_PORT && seen->outcome == FETCH_OK);
             if (server >= SERVER_NATIVE_PORT && may_pass) {
                 return i;
             }
-            is_pending = is_pending || seen == NULL;
+            is_pending = is_pending || seen == nullptr;
         }
         if (!is_pending) {
             return probe->count;
@@ -399,7 +401,7 @@ static const struct observation *find_stranger(const struct observation *node,
         bool is_pending = false;
         for (uint32_t i = 0; i < probe->count; i++) {
             const struct observation *seen = take(probe, i);
-            if (seen == NULL) {
+            if (seen == nullptr) {
                 is_pending = true;
             } else if (strcmp(seen->cluster_id, node->cluster_id) == 0) {
                 agreed_count++;
@@ -415,7 +417,7 @@ static const struct observation *find_stranger(const struct observation *node,
         }
         await_task(probe, until_ms, now_ms);
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Only `status` goes on after this error. */
@@ -438,10 +440,10 @@ static int refuse_two_clusters(struct etcd_url *url,
 static int
 give_up(const struct etcd_url *url, const struct observation *const *seen, bool is_meant)
 {
-    struct error why = {0};
+    struct error why = {};
     bool is_all_etcd = true;
     for (uint32_t i = 0; i < url->endpoints.count; i++) {
-        CHECK(seen[i] != NULL);
+        CHECK(seen[i] != nullptr);
         is_all_etcd = is_all_etcd && seen[i]->server == SERVER_ETCD;
         error_add(&why, "%s%s", i > 0 ? "; " : "", seen[i]->why.text);
     }
@@ -467,7 +469,7 @@ static int select_node(struct etcd_url *url,
     url->endpoints.count = 0;
     for (uint32_t i = 0; i < count; i++) {
         url->index = i == index ? url->endpoints.count : url->index;
-        if (seen[i] == NULL || seen[i]->server != SERVER_ETCD) {
+        if (seen[i] == nullptr || seen[i]->server != SERVER_ETCD) {
             url->endpoints.items[url->endpoints.count++] = url->endpoints.items[i];
         }
     }
@@ -499,9 +501,9 @@ static int run_probe(struct etcd_url *url, bool is_meant)
     }
     uint32_t index = await_node(&probe);
     const struct observation *stranger =
-        index < count ? find_stranger(seen[index], &probe) : NULL;
+        index < count ? find_stranger(seen[index], &probe) : nullptr;
     int code =
-        stranger != NULL ? refuse_two_clusters(url, seen[index], stranger) : CLI_OK;
+        stranger != nullptr ? refuse_two_clusters(url, seen[index], stranger) : CLI_OK;
     if (code == CLI_OK) {
         code = index < count ? select_node(url, seen, index, is_meant)
                              : give_up(url, seen, is_meant);
@@ -521,17 +523,18 @@ static int run_probe(struct etcd_url *url, bool is_meant)
 int etcd_url_open(const struct remote *remote, struct etcd_url *out)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
-    struct sources own = {0};
+    struct sources own = {};
     sources_read(&remote->target, &own);
-    const char *list = own.config != NULL
+    const char *list = own.config != nullptr
                            ? own.endpoints
                            : choose(own.endpoints, "ETCDCTL_ENDPOINTS", text);
     struct error later; // target_find() reports it
     if (!sources_check_filled(&remote->target, &later) || !prepare(remote, list, out)) {
         return CLI_CONTINUE;
     }
-    int code = run_probe(out, own.endpoints == NULL || out->request.certificate != NULL);
-    if (code == CLI_OK || (code == CLI_CONTINUE && own.endpoints == NULL)) {
+    int code =
+        run_probe(out, own.endpoints == nullptr || out->request.certificate != nullptr);
+    if (code == CLI_OK || (code == CLI_CONTINUE && own.endpoints == nullptr)) {
         code = find_credential(out);
     }
     return code == CLI_OK ? log_in(out) : code;
@@ -550,10 +553,10 @@ int etcd_url_call(struct etcd_url *url,
         code = log_in(url);
         code = code == CLI_OK ? exchange(url, path, body, &response) : code;
     }
-    if (code == CLI_OK && (response.status != 200 || response.body == NULL)) {
+    if (code == CLI_OK && (response.status != 200 || response.body == nullptr)) {
         code = refuse(url, &response);
     }
-    *out_reply = code == CLI_OK ? response.body : NULL;
+    *out_reply = code == CLI_OK ? response.body : nullptr;
     return code;
 }
 
@@ -562,12 +565,12 @@ int etcd_url_call(struct etcd_url *url,
 /* Probes without logging in, because the command may then select another node. */
 int etcd_url_find(const struct remote *remote, uint32_t patience_ms, struct etcd_url *out)
 {
-    struct sources own = {0};
+    struct sources own = {};
     sources_read(&remote->target, &own);
     if (!prepare(remote, own.endpoints, out)) {
         return CLI_CONTINUE;
     }
-    bool has_tls = out->request.certificate != NULL || remote->tls.trusts_any ||
+    bool has_tls = out->request.certificate != nullptr || remote->tls.trusts_any ||
                    out->request.authority != remote->target.ca;
     out->only_reads = true;
     out->request.patience_ms = (uint32_t)smaller(patience_ms, FETCH_PATIENCE_MS);
@@ -580,7 +583,7 @@ void etcd_url_use_password(struct etcd_url *url)
 {
     (void)snprintf(url->login, sizeof url->login, "%s:%s", url->account.name,
                    url->account.password);
-    url->request.login = url->account.name[0] != '\0' ? url->login : NULL;
+    url->request.login = url->account.name[0] != '\0' ? url->login : nullptr;
 }
 
 /* A credential that the user sends over TLS must not follow an advertised URL without it. */
@@ -593,7 +596,7 @@ take_urls(const struct etcd_url *url, const json_t *urls, struct endpoints *out)
         const char *text = json_string_value(json_array_get(urls, i));
         struct endpoints one;
         struct error ignored;
-        if (text != NULL &&
+        if (text != nullptr &&
             endpoints_parse_with(url_read_endpoint, text, &one, &ignored) &&
             (url_is_https(&one.items[0]) || !needs_tls)) {
             out->items[out->count++] = one.items[0];
@@ -604,9 +607,9 @@ take_urls(const struct etcd_url *url, const json_t *urls, struct endpoints *out)
 /* The list needs no quorum. A login is valid on every node. */
 int etcd_url_aim(struct etcd_url *url, const char *member)
 {
-    json_t *reply = NULL;
-    struct endpoints found = {0};
-    struct error why = {0};
+    json_t *reply = nullptr;
+    struct endpoints found = {};
+    struct error why = {};
     int code = etcd_url_call(url, "/v3/cluster/member/list", "{}", &reply);
     const json_t *members = json_object_get(reply, "members");
     (void)error_set(&why, "no member is named %s; `etcdctl member list` lists them",
@@ -637,7 +640,7 @@ int etcd_url_select(struct etcd_url *url,
     url->endpoints = (struct endpoints){.count = 1, .items = {*endpoint}};
     url->index = 0;
     url->request.patience_ms = patience_ms;
-    int code = exchange(url, "/-/live", NULL, &response);
+    int code = exchange(url, "/-/live", nullptr, &response);
     json_decref(response.body);
     return code == CLI_OK ? log_in(url) : code;
 }
@@ -647,9 +650,9 @@ bool etcd_url_is_live(const struct etcd_url *url)
 {
     struct etcd_url other = *url;
     struct fetch_response response;
-    struct error ignored = {0};
+    struct error ignored = {};
     other.request.path = "/-/live";
-    other.request.sink = NULL;
+    other.request.sink = nullptr;
     enum fetch_outcome outcome = fetch(&other, &response, &ignored);
     json_decref(response.body);
     return outcome == FETCH_OK;
@@ -662,12 +665,12 @@ int etcd_url_download(struct etcd_url *url,
 {
     struct fetch_response response;
     url->request.sink = sink;
-    int code = exchange(url, path, NULL, &response);
+    int code = exchange(url, path, nullptr, &response);
     if (code == CLI_OK && response.status != 200) {
         code = refuse(url, &response);
     } else {
         json_decref(response.body);
     }
-    url->request.sink = NULL;
+    url->request.sink = nullptr;
     return code;
 }

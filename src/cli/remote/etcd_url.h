@@ -21,7 +21,7 @@
      .help = "a client certificate for it (or ETCDCTL_CERT)"},                           \
     {"key", "FILE", CLI_FIELD(struct remote, tls.key),                                   \
      .help = "that certificate's key (or ETCDCTL_KEY)"},                                 \
-    {"insecure-skip-tls-verify", NULL, CLI_FIELD(struct remote, tls.trusts_any),         \
+    {"insecure-skip-tls-verify", nullptr, CLI_FIELD(struct remote, tls.trusts_any),      \
      .help = "accept any certificate there, as for auto-tls"}
 // clang-format on
 

@@ -35,10 +35,10 @@ static struct cs_view outer_of(const char *innermost)
 {
     // No other thread changes the environment. NOLINTNEXTLINE(concurrency-mt-unsafe)
     const char *all = getenv("CONSENS_FENCES");
-    const char *space = all != NULL ? strrchr(all, ' ') : NULL;
+    const char *space = all != nullptr ? strrchr(all, ' ') : nullptr;
     bool is_in_use =
-        space != NULL && innermost != NULL && strcmp(space + 1, innermost) == 0;
-    return is_in_use ? view_of(all, (size_t)(space - all)) : view_of(NULL, 0);
+        space != nullptr && innermost != nullptr && strcmp(space + 1, innermost) == 0;
+    return is_in_use ? view_of(all, (size_t)(space - all)) : view_of(nullptr, 0);
 }
 
 struct cs_view fencing_all(const char *innermost)

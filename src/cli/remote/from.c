@@ -24,7 +24,7 @@ static int find(const struct remote *remote,
                     remote->command);
         return CLI_NOT_APPLIED;
     }
-    struct error error = {0};
+    struct error error = {};
     for (; series_find(remote->backup, cluster, time_s, out, &error);
          time_s = out->time_s) {
         if (out->head.revision <= revision) {
@@ -43,13 +43,14 @@ int from_apply(struct remote *remote)
     const uint64_t now_s = clock_wall_us() / 1000000;
     uint64_t time_s = now_s;
     uint64_t revision = UINT64_MAX;
-    struct error error = {0};
+    struct error error = {};
     struct stat status;
-    if (remote->backup == NULL ||
-        (stat(remote->backup, &status) == 0 ? !S_ISDIR(status.st_mode) : at == NULL)) {
+    if (remote->backup == nullptr ||
+        (stat(remote->backup, &status) == 0 ? !S_ISDIR(status.st_mode) : at == nullptr)) {
         return CLI_OK;
     }
-    if (at != NULL && (!local_time_parse(at, now_s, &time_s, &error) || time_s > now_s)) {
+    if (at != nullptr &&
+        (!local_time_parse(at, now_s, &time_s, &error) || time_s > now_s)) {
         log_message("consens %s: --at: \"%.64s\" %s", remote->command, at,
                     error.text[0] != '\0' ? error.text : "is in the future");
         return CLI_USAGE;
@@ -58,7 +59,7 @@ int from_apply(struct remote *remote)
         return CLI_USAGE;
     }
     // If only the time limits the choice, a backup of that very second may be too new.
-    const bool is_by_time = at != NULL && revision == UINT64_MAX;
+    const bool is_by_time = at != nullptr && revision == UINT64_MAX;
     const int code = find(remote, time_s + !is_by_time, revision, &backup);
     if (code == CLI_OK) {
         const uint64_t gap_s = time_s - backup.time_s;
@@ -69,7 +70,7 @@ int from_apply(struct remote *remote)
                     backup.head.revision, gap_s / 60, gap_s % 60,
                     local_time_format(time_s).text);
         remote->backup = backup.path;
-        remote->values[OPTION_AT] = remote->values[OPTION_REVISION] = NULL;
+        remote->values[OPTION_AT] = remote->values[OPTION_REVISION] = nullptr;
     }
     return code;
 }

@@ -52,7 +52,7 @@ static void print_word(FILE *out, const char *word)
 
 static void print_option(FILE *out, const char *name, const char *value)
 {
-    if (value != NULL) {
+    if (value != nullptr) {
         (void)fprintf(out, " %s", name);
         print_word(out, value);
     }
@@ -64,7 +64,7 @@ static void print_option(FILE *out, const char *name, const char *value)
  */
 static void print_file(FILE *out, const char *name, const char *path)
 {
-    bool is_gone = path != NULL && fnmatch(DESCRIPTOR, path, FNM_EXTMATCH) == 0;
+    bool is_gone = path != nullptr && fnmatch(DESCRIPTOR, path, FNM_EXTMATCH) == 0;
     print_option(out, name, is_gone ? "FILE" : path);
 }
 
@@ -83,19 +83,20 @@ static void print_number(const char *name, uint64_t number)
 void hints_note_program(const char *path, const char *first_argument)
 {
     FILE *out = fmemopen(program, sizeof program, "w+");
-    CHECK(out != NULL);
+    CHECK(out != nullptr);
     char command[ENVIRONMENT_TEXT_BYTES] = "";
     (void)environment_read("SUDO_COMMAND", command);
     char call[ENVIRONMENT_TEXT_BYTES];
     // GNU's basename() has no state. NOLINTBEGIN(concurrency-mt-unsafe)
     (void)snprintf(call, sizeof call, "%s %s", basename(path), first_argument);
-    const bool has_call = strstr(command, call) != NULL;
+    const bool has_call = strstr(command, call) != nullptr;
     command[strcspn(command, " ")] = '\0';
     if (has_call || strcmp(basename(command), basename(path)) == 0) {
         // NOLINTEND(concurrency-mt-unsafe)
         char user[ENVIRONMENT_TEXT_BYTES];
         print_word(out, "sudo");
-        print_option(out, "-u", geteuid() != 0 ? environment_read("USER", user) : NULL);
+        print_option(out, "-u",
+                     geteuid() != 0 ? environment_read("USER", user) : nullptr);
     }
     print_word(out, path);
     (void)fputs(shell_command_is_etcd(path) ? " consens" : "", out);
@@ -110,18 +111,19 @@ const char *hints_program(FILE *stream)
 /* Variables become options, because they may have been set for one command only. */
 void hints_note(const struct remote *remote)
 {
-    struct sources sources = {0};
+    struct sources sources = {};
     sources_read(&remote->target, &sources);
     FILE *out = fmemopen(connection, sizeof connection, "w+");
-    CHECK(out != NULL);
+    CHECK(out != nullptr);
     print_option(out, "--endpoints", sources.endpoints);
     print_file(out, "--config", sources.config);
-    if (sources.secret != NULL && access(sources.secret, F_OK) == 0) {
+    if (sources.secret != nullptr && access(sources.secret, F_OK) == 0) {
         print_file(out, "--secret", sources.secret); // a path, not a misplaced secret
     }
     print_file(out, "--ca", sources.ca);
     print_file(out, "--token-file", remote->target.token_file);
-    print_option(out, "--user", sources.account != NULL ? sources.account->name : NULL);
+    print_option(out, "--user",
+                 sources.account != nullptr ? sources.account->name : nullptr);
     print_file(out, "--cacert", remote->tls.authority);
     print_file(out, "--cert", remote->tls.certificate);
     print_file(out, "--key", remote->tls.key);
@@ -132,9 +134,9 @@ void hints_note(const struct remote *remote)
 
 size_t hints_complete(char text[LOG_LINE_BYTES])
 {
-    for (char *at = text; (at = strpbrk(at, "\"`")) != NULL; at++) {
+    for (char *at = text; (at = strpbrk(at, "\"`")) != nullptr; at++) {
         const char *rest = strchr(at + 1, *at);
-        if (rest == NULL || fnmatch(ADVISED, at + 1, FNM_EXTMATCH) != 0) {
+        if (rest == nullptr || fnmatch(ADVISED, at + 1, FNM_EXTMATCH) != 0) {
             continue;
         }
         char whole[LOG_LINE_BYTES];
@@ -155,7 +157,7 @@ void hints_print(const struct remote *remote, struct hint hint)
     const char *prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : "";
     const char *end = remote->values[OPTION_END];
     const struct key_range range = {view_of_text(prefix), view_of_text(end)};
-    const bool has_prefix = hint.undone == 0 || prefix[0] != '\0' || end != NULL;
+    const bool has_prefix = hint.undone == 0 || prefix[0] != '\0' || end != nullptr;
     (void)fprintf(stderr, "  %s%s", hints_program(stderr),
                   hint.undone == 0 ? " rollback" : "");
     print_number("undo", hint.undone);
@@ -165,15 +167,15 @@ void hints_print(const struct remote *remote, struct hint hint)
     if (has_prefix && prefix[0] != '-') {
         print_word(stderr, prefix);
     }
-    if (has_prefix && prefix_find_refusal(range, (struct prefix_options){0}) != NULL) {
+    if (has_prefix && prefix_find_refusal(range, (struct prefix_options){}) != nullptr) {
         const bool is_partial =
             prefix_find_refusal(range, (struct prefix_options){.is_partial = true}) ==
-            NULL;
+            nullptr;
         (void)fputs(is_partial ? " --partial" : " --all", stderr);
     }
     print_file(stderr, "--from", hint.backup);
     print_option(stderr, "--at",
-                 hint.time_s > 0 ? local_time_format(hint.time_s).text : NULL);
+                 hint.time_s > 0 ? local_time_format(hint.time_s).text : nullptr);
     print_number("--revision", hint.revision);
     print_option(stderr, "--end", end);
     if (hint.has_as_of) {
@@ -184,7 +186,7 @@ void hints_print(const struct remote *remote, struct hint hint)
     (void)fputs(connection, stderr);
     (void)fputs(hint.is_forced ? " --force" : "", stderr);
     (void)fputs(hint.is_confirmed ? " --yes" : "", stderr);
-    print_option(stderr, "--", prefix[0] == '-' ? prefix : NULL);
+    print_option(stderr, "--", prefix[0] == '-' ? prefix : nullptr);
     (void)fputc('\n', stderr);
 }
 
@@ -201,7 +203,7 @@ void hints_print_apply(const struct remote *remote, uint64_t revision)
     const bool has_dash = arguments->values[0][0] == '-' ||
                           arguments->values[arguments->count - 1][0] == '-';
     (void)fprintf(stderr, "  %s apply", hints_program(stderr));
-    const struct cli_arguments none = {0};
+    const struct cli_arguments none = {};
     print_arguments(has_dash ? &none : arguments);
     print_option(stderr, "--from", remote->apply.source);
     print_option(stderr, "--revision", remote->values[OPTION_REVISION]);
@@ -215,7 +217,7 @@ void hints_print_apply(const struct remote *remote, uint64_t revision)
     print_option(stderr, "--fence", remote->values[OPTION_FENCE]);
     (void)fprintf(stderr, "%s%s --yes%s", connection, remote->is_forced ? " --force" : "",
                   has_dash ? " --" : "");
-    print_arguments(has_dash ? arguments : &(struct cli_arguments){0});
+    print_arguments(has_dash ? arguments : &(struct cli_arguments){});
     (void)fputc('\n', stderr);
 }
 

@@ -35,7 +35,7 @@ bool input_open(struct input *input, const struct remote *remote)
     } else {
         input->file = fopen(name, "rbe");
     }
-    if (input->file == NULL) {
+    if (input->file == nullptr) {
         return fail(input, remote, errno);
     }
     if (fstat(fileno(input->file), &status) == 0 && S_ISREG(status.st_mode)) {
@@ -46,10 +46,10 @@ bool input_open(struct input *input, const struct remote *remote)
 
 void input_close(struct input *input)
 {
-    if (input->file != NULL && input->file != stdin) {
+    if (input->file != nullptr && input->file != stdin) {
         (void)fclose(input->file);
     }
-    input->file = NULL;
+    input->file = nullptr;
     buffer_fini(&input->bytes);
 }
 
@@ -74,7 +74,7 @@ void input_take(struct input *input, size_t bytes)
 {
     const uint8_t *from = input->bytes.data + input->at;
     const uint8_t *end = from + bytes;
-    while (from < end && (from = memchr(from, '\n', (size_t)(end - from))) != NULL) {
+    while (from < end && (from = memchr(from, '\n', (size_t)(end - from))) != nullptr) {
         input->line_ends++;
         from++;
     }
@@ -102,14 +102,14 @@ bool input_read_all(struct input *input,
 
 int input_read_file(const char *path, size_t max, struct cs_buffer *out)
 {
-    FILE *file = path != NULL ? fopen(path, "rbe") : stdin;
-    if (file == NULL) {
+    FILE *file = path != nullptr ? fopen(path, "rbe") : stdin;
+    if (file == nullptr) {
         return errno;
     }
     uint8_t *to = buffer_extend(out, max);
     out->bytes = fread(to, 1, max, file);
     int error = ferror(file) != 0 ? errno : 0;
-    if (path != NULL) {
+    if (path != nullptr) {
         (void)fclose(file);
     }
     return error;

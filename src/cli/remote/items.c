@@ -21,7 +21,7 @@ struct response_item items_convert(const struct consens_item *item)
         .key = view_of(item->key, item->key_bytes),
         .reason = (enum change_reason)item->reason,
         .is_prefix = item->is_folder,
-        .has_value = item->value != NULL,
+        .has_value = item->value != nullptr,
         .value = view_of(item->value, item->value_bytes),
         .modified_revision = item->item_revision,
         .created_revision = item->created_revision,
@@ -44,11 +44,11 @@ void items_pack(struct cs_buffer *out,
                 const struct consens_item *const *items,
                 uint32_t count)
 {
-    struct cs_buffer previous = {0};
+    struct cs_buffer previous = {};
     for (uint32_t i = 0; i < count; i++) {
         previous.bytes = 0;
-        if (items[i]->previous != NULL) {
-            pack_item(&previous, items[i]->previous, view_of(NULL, 0));
+        if (items[i]->previous != nullptr) {
+            pack_item(&previous, items[i]->previous, view_of(nullptr, 0));
         }
         pack_item(out, items[i], view_of_buffer(&previous));
     }
@@ -83,7 +83,7 @@ static struct key_result convert(const struct consens_result *result,
 
 void items_put_lines(struct cs_buffer *out, const struct consens_result *result)
 {
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     const struct key_result converted = convert(result, &packed);
     response_json_put_lines(out, &converted);
     buffer_fini(&packed);
@@ -91,7 +91,7 @@ void items_put_lines(struct cs_buffer *out, const struct consens_result *result)
 
 void items_put_details(struct json *json, const struct consens_result *result)
 {
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     const struct key_result converted = convert(result, &packed);
     response_json_put_details(json, &converted);
     buffer_fini(&packed);

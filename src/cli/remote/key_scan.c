@@ -12,7 +12,7 @@ enum { PAGE_KEYS = 1000 }; // a node serves nothing else while it builds a page
 static consens_request_t *request_list(const struct remote *remote,
                                        const struct key_scan *scan)
 {
-    const char *prefix = scan->prefix != NULL ? scan->prefix : "";
+    const char *prefix = scan->prefix != nullptr ? scan->prefix : "";
     const char *after = remote->values[OPTION_AFTER];
     consens_request_t *request = consens_request_list(prefix, strlen(prefix));
     if (scan->is_keys_only) {
@@ -22,12 +22,12 @@ static consens_request_t *request_list(const struct remote *remote,
         consens_request_set_users(request);
     }
     if (scan->wants_leases) {
-        request_set_option(request, OPTION_LEASES, (struct option_value){0});
+        request_set_option(request, OPTION_LEASES, (struct option_value){});
     }
-    if (remote->values[OPTION_DELIMITER] != NULL && !remote->shows_sizes) {
+    if (remote->values[OPTION_DELIMITER] != nullptr && !remote->shows_sizes) {
         consens_request_set_delimiter(request, remote->values[OPTION_DELIMITER][0]);
     }
-    if (after != NULL && after[0] != '\0') {
+    if (after != nullptr && after[0] != '\0') {
         consens_request_set_after(request, after, strlen(after));
     }
     if (!remote_set_options(remote, request)) {
@@ -50,12 +50,13 @@ int key_scan_run(const struct remote *remote,
 {
     consens_request_t *request = request_list(remote, scan);
     uint64_t left = scan->limit > 0 ? scan->limit : UINT64_MAX;
-    int code = request != NULL ? CLI_CONTINUE : CLI_USAGE;
+    int code = request != nullptr ? CLI_CONTINUE : CLI_USAGE;
     bool is_first = true;
-    consens_future_t *next = request != NULL ? request_page(client, request, left) : NULL;
+    consens_future_t *next =
+        request != nullptr ? request_page(client, request, left) : nullptr;
     while (code == CLI_CONTINUE) {
         consens_future_t *future = next;
-        next = NULL;
+        next = nullptr;
         remote_explain_wait(remote, future);
         const struct consens_answer *page = consens_future_get(future);
         code = remote_check(remote, page);
@@ -70,7 +71,7 @@ int key_scan_run(const struct remote *remote,
             next = request_page(client, request, left);
         }
         code = code == CLI_OK ? scan->visit(scan->context, page) : code;
-        code = code == CLI_CONTINUE && next == NULL ? CLI_OK : code;
+        code = code == CLI_CONTINUE && next == nullptr ? CLI_OK : code;
         consens_future_destroy(&future);
     }
     consens_future_destroy(&next);

@@ -64,7 +64,7 @@ static bool match(const char *pattern, const char *text, char (*out_groups)[GROU
     CHECK(regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE) == 0);
     bool is_match = regexec(&regex, text, GROUPS, at, 0) == 0;
     regfree(&regex);
-    for (size_t i = 1; is_match && out_groups != NULL && i < GROUPS; i++) {
+    for (size_t i = 1; is_match && out_groups != nullptr && i < GROUPS; i++) {
         is_match =
             snprintf(out_groups[i], GROUP_BYTES, "%.*s", (int)(at[i].rm_eo - at[i].rm_so),
                      at[i].rm_so < 0 ? "" : text + at[i].rm_so) < GROUP_BYTES;
@@ -75,7 +75,7 @@ static bool match(const char *pattern, const char *text, char (*out_groups)[GROU
 /* The zone's offset and name depend on the time, because of daylight saving. */
 static struct tm local_at(time_t time_s)
 {
-    struct tm parts = {0};
+    struct tm parts = {};
     tzset();
     (void)localtime_r(&time_s, &parts);
     return parts;
@@ -102,17 +102,17 @@ static bool check_zone(struct error *out_error)
 {
     const char *zone = getenv("TZ");         // NOLINT(concurrency-mt-unsafe)
     const char *directory = getenv("TZDIR"); // NOLINT(concurrency-mt-unsafe)
-    if (zone == NULL || match("^:?((Etc/)?(UTC|GMT)|" RULE ")?$", zone, NULL)) {
+    if (zone == nullptr || match("^:?((Etc/)?(UTC|GMT)|" RULE ")?$", zone, nullptr)) {
         return true;
     }
     char path[PATH_MAX];
     char magic[sizeof "TZif"] = "";
     zone += zone[0] == ':';
     directory =
-        directory != NULL && directory[0] != '\0' ? directory : "/usr/share/zoneinfo";
+        directory != nullptr && directory[0] != '\0' ? directory : "/usr/share/zoneinfo";
     (void)snprintf(path, sizeof path, "%s/%s", zone[0] == '/' ? "" : directory, zone);
     FILE *file = fopen(path, "re");
-    if (file != NULL) {
+    if (file != nullptr) {
         magic[fread(magic, 1, sizeof magic - 1, file)] = '\0';
         (void)fclose(file);
     }
@@ -165,21 +165,21 @@ apply_zone(int64_t shown_s, const char *name, uint64_t *out_s, struct error *out
  */
 static bool read_shown(char (*groups)[GROUP_BYTES], time_t today_s, uint64_t *out_s)
 {
-    struct tm today = {0};
-    today_s -= match("^yesterday", groups[DATE], NULL) ? DAY_S : 0;
+    struct tm today = {};
+    today_s -= match("^yesterday", groups[DATE], nullptr) ? DAY_S : 0;
     (void)gmtime_r(&today_s, &today);
-    long hour = strtol(groups[HOUR], NULL, 10);
+    long hour = strtol(groups[HOUR], nullptr, 10);
     if (groups[AM_PM][0] != '\0' && hour <= 12) {
-        hour = hour % 12 + (match("PM", groups[AM_PM], NULL) ? 12 : 0);
+        hour = hour % 12 + (match("PM", groups[AM_PM], nullptr) ? 12 : 0);
     }
     for (size_t i = 0; i < sizeof DATE_FORMATS / sizeof *DATE_FORMATS; i++) {
         struct tm day = today;
         const char *rest = strptime(groups[DATE], DATE_FORMATS[i], &day);
-        const bool lacks_year = strstr(DATE_FORMATS[i], "%Y") == NULL;
+        const bool lacks_year = strstr(DATE_FORMATS[i], "%Y") == nullptr;
         day.tm_year -= lacks_year && day.tm_mon > today.tm_mon + 6;
-        if (rest != NULL && rest[0] == '\0' &&
+        if (rest != nullptr && rest[0] == '\0' &&
             (groups[YEAR][0] == '\0' ||
-             (lacks_year && strptime(groups[YEAR], " %Y", &day) != NULL))) {
+             (lacks_year && strptime(groups[YEAR], " %Y", &day) != nullptr))) {
             char text[2 * GROUP_BYTES];
             (void)snprintf(text, sizeof text, "%04d-%02d-%02dT%02ld%.6sZ",
                            day.tm_year + 1900, day.tm_mon + 1, day.tm_mday, hour,
@@ -199,20 +199,20 @@ bool local_time_parse(const char *text,
         return true;
     }
     // A bare integer could be a revision.
-    if (match("^(@[1-9][0-9]{0,9}|@?[1-9][0-9]{9}\\.[0-9]+)$", text, NULL)) {
-        *out_s = strtoull(text + (text[0] == '@'), NULL, 10);
+    if (match("^(@[1-9][0-9]{0,9}|@?[1-9][0-9]{9}\\.[0-9]+)$", text, nullptr)) {
+        *out_s = strtoull(text + (text[0] == '@'), nullptr, 10);
         return true;
     }
-    char groups[GROUPS][GROUP_BYTES] = {0};
+    char groups[GROUPS][GROUP_BYTES] = {};
     const bool is_time = match(TIME_PATTERN, text, groups);
     const bool is_local =
-        groups[OFFSET_H][0] == '\0' && !match("^(Z|UTC|GMT)$", groups[ZONE], NULL);
+        groups[OFFSET_H][0] == '\0' && !match("^(Z|UTC|GMT)$", groups[ZONE], nullptr);
     const long offset_s = is_local ? local_at((time_t)now_s).tm_gmtoff
-                                   : strtol(groups[OFFSET_H], NULL, 10) * 3600 +
-                                         strtol(groups[OFFSET_MIN], NULL, 10) *
+                                   : strtol(groups[OFFSET_H], nullptr, 10) * 3600 +
+                                         strtol(groups[OFFSET_MIN], nullptr, 10) *
                                              (groups[OFFSET_H][0] == '-' ? -60 : 60);
     uint64_t shown_s = 0;
-    if (!is_time || !(is_local || match("^(UTC|GMT|Z)?$", groups[ZONE], NULL)) ||
+    if (!is_time || !(is_local || match("^(UTC|GMT|Z)?$", groups[ZONE], nullptr)) ||
         !read_shown(groups, (time_t)now_s + offset_s, &shown_s)) {
         return error_set(
             out_error, "is invalid: expected a time such as 14:00, \"yesterday 18:00\", "

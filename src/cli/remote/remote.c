@@ -30,8 +30,8 @@ int remote_connect(const struct remote *remote, consens_client_t **out_client)
     if (code == CLI_OK && remote->preferred.name[0] != '\0') {
         target.endpoints = (struct endpoints){.items = {remote->preferred}, .count = 1};
     }
-    *out_client = code == CLI_OK ? target_connect(&target, TARGET_ANY_NODE) : NULL;
-    return code == CLI_OK && *out_client == NULL ? CLI_USAGE : code;
+    *out_client = code == CLI_OK ? target_connect(&target, TARGET_ANY_NODE) : nullptr;
+    return code == CLI_OK && *out_client == nullptr ? CLI_USAGE : code;
 }
 
 /* ---- responses --------------------------------------------------------------------- */
@@ -118,14 +118,14 @@ static void print_error(const struct remote *remote, const struct consens_answer
         (void)snprintf(hint, sizeof hint, "; read them with --revision %llu",
                        (unsigned long long)minus(answer->revision, 1));
     }
-    struct sources given = {0};
+    struct sources given = {};
     sources_read(&remote->target, &given);
-    if (remote_exit_code(answer) == CLI_DENIED && given.token != NULL &&
-        (given.config != NULL || given.secret != NULL)) {
+    if (remote_exit_code(answer) == CLI_DENIED && given.token != nullptr &&
+        (given.config != nullptr || given.secret != nullptr)) {
         (void)snprintf(hint, sizeof hint, "; %s takes precedence over the secret%s",
-                       remote->target.token_file != NULL ? "--token-file"
-                                                         : "CONSENS_TOKEN",
-                       given.config != NULL ? " of the configuration file" : "");
+                       remote->target.token_file != nullptr ? "--token-file"
+                                                            : "CONSENS_TOKEN",
+                       given.config != nullptr ? " of the configuration file" : "");
     }
     (void)snprintf(shown, sizeof shown, "%s: %s%s", answer->word, answer->detail, hint);
     console_sanitize(shown);
@@ -141,7 +141,7 @@ void remote_print_word(const struct remote *remote, const struct consens_answer 
 static bool has_cleared_nothing(const struct remote *remote,
                                 const struct consens_answer *answer)
 {
-    return remote->operation == OP_CLEAR && answer->value != NULL &&
+    return remote->operation == OP_CLEAR && answer->value != nullptr &&
            strcmp(answer->value, "0") == 0;
 }
 
@@ -178,7 +178,7 @@ static void write_error(struct json *json, const struct consens_answer *answer)
     if (answer->oldest_revision != 0) {
         json_put_u64(json, "oldest_revision", answer->oldest_revision);
     }
-    if (answer->leader != NULL) {
+    if (answer->leader != nullptr) {
         json_put_text(json, "leader", answer->leader);
     }
 }
@@ -192,7 +192,7 @@ void remote_print_line(const struct remote *remote, const struct consens_answer 
 
 void remote_print_json(const struct remote *remote, const struct consens_answer *answer)
 {
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     struct json json = json_open_line(&line);
     json_put_text(&json, "code", answer->word);
     if (remote->operation == OP_ADD && answer->code == CONSENS_CREATED) {
@@ -200,7 +200,7 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
     } else if (remote->arguments.count > 0) {
         json_put_bytes_flat(&json, "key", view_of_text(remote->arguments.values[0]));
     }
-    if (answer->value != NULL) {
+    if (answer->value != nullptr) {
         json_put_bytes_flat(&json, "value", view_of(answer->value, answer->value_bytes));
     }
     if (answer->code <= CONSENS_PRECONDITION_FAILED) {
@@ -208,7 +208,7 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
     }
     const struct consens_result details = items_details_of(answer);
     items_put_details(&json, &details);
-    if (answer->user != NULL) {
+    if (answer->user != nullptr) {
         json_put_bytes(&json, "user", view_of_text(answer->user));
     }
     if (answer->current_revision != 0) {
@@ -227,7 +227,7 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
     if (remote->flags[OPTION_CONSISTENCY] && answer->code <= CONSENS_NOT_FOUND) {
         json_put_u64(&json, "lag_ms", answer->lag_ms);
     }
-    if (answer->durability != NULL) {
+    if (answer->durability != nullptr) {
         json_put_text(&json, "durability", answer->durability);
     }
     (void)json_print_line(&json);
@@ -250,7 +250,7 @@ int remote_check(const struct remote *remote, const struct consens_answer *answe
 
 consens_request_t *remote_request(uint32_t operation, const char *key)
 {
-    return request_of(operation, key, view_of_text(key).bytes, NULL, 0);
+    return request_of(operation, key, view_of_text(key).bytes, nullptr, 0);
 }
 
 consens_future_t *remote_send(consens_client_t *client, consens_request_t *request)
@@ -275,7 +275,7 @@ consens_future_t *remote_send_timed(consens_client_t *client,
 void remote_explain_wait(const struct remote *remote, consens_future_t *future)
 {
     const char *wait = remote->values[OPTION_WAIT];
-    if (wait != NULL && !consens_future_wait(future, CONSOLE_SILENT_WAIT_MS)) {
+    if (wait != nullptr && !consens_future_wait(future, CONSOLE_SILENT_WAIT_MS)) {
         const char *what = remote->operation == OP_LIST  ? "a key with the prefix"
                            : remote->operation == OP_GET ? "the key"
                            : remote->operation == OP_TXN ? "the conditions in"
@@ -292,8 +292,8 @@ int remote_call(const struct remote *remote,
                 consens_client_t **out_client,
                 consens_future_t **out_future)
 {
-    consens_client_t *own = NULL;
-    out_client = out_client != NULL ? out_client : &own;
+    consens_client_t *own = nullptr;
+    out_client = out_client != nullptr ? out_client : &own;
     int code = remote_set_options(remote, request) ? remote_connect(remote, out_client)
                                                    : CLI_USAGE;
     if (code == CLI_OK) {
@@ -308,8 +308,8 @@ int remote_call(const struct remote *remote,
 
 int remote_call_json(const struct remote *remote, uint32_t operation, json_t **out_body)
 {
-    consens_future_t *future = NULL;
-    int code = remote_call(remote, remote_request(operation, NULL), NULL, &future);
+    consens_future_t *future = nullptr;
+    int code = remote_call(remote, remote_request(operation, nullptr), nullptr, &future);
     if (code == CLI_OK) {
         const struct consens_answer *answer = consens_future_get(future);
         code = remote_check(remote, answer);
@@ -347,10 +347,10 @@ int remote_run(const struct remote *remote,
                remote_printer *print_text,
                remote_printer *print_json)
 {
-    consens_client_t *client = NULL;
-    consens_future_t *future = NULL;
+    consens_client_t *client = nullptr;
+    consens_future_t *future = nullptr;
     if (op_takes(request_op(request), TAKES_UNDOABLE) && !remote->is_forced) {
-        request_set_option(request, OPTION_UNDOABLE, (struct option_value){0});
+        request_set_option(request, OPTION_UNDOABLE, (struct option_value){});
     }
     int code = remote_call(remote, request, &client, &future);
     if (code != CLI_OK) {

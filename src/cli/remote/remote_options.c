@@ -24,11 +24,11 @@ struct row {
 };
 
 #define COLUMN_CLI(name, argument, takes, help) name, argument, takes, help
-#define COLUMN_NO_CLI                           NULL, NULL, 0, NULL
+#define COLUMN_NO_CLI                           nullptr, nullptr, 0, nullptr
 
 // clang-format off
 #define OWN(field, type) OPTION_COUNT, OFFSET_OF(struct remote, field, type)
-#define OWN_FLAG(name, field, takes, help) {name, NULL, takes, help, OWN(field, bool)}
+#define OWN_FLAG(name, field, takes, help) {name, nullptr, takes, help, OWN(field, bool)}
 #define OWN_VALUE(name, argument, field, takes, help) \
     {name, argument, takes, help, OWN(field, const char *)}
 
@@ -81,13 +81,13 @@ static uint32_t takes_of(const struct row *row)
 
 static bool is_offered(const struct row *row, uint32_t takes)
 {
-    return row->name != NULL && (takes & takes_of(row)) == takes_of(row);
+    return row->name != nullptr && (takes & takes_of(row)) == takes_of(row);
 }
 
 static size_t offset_of(const struct row *row)
 {
     return row->id == OPTION_COUNT ? row->at
-           : row->argument == NULL
+           : row->argument == nullptr
                ? offsetof(struct remote, flags) + row->id * sizeof(bool)
                : offsetof(struct remote, values) + row->id * sizeof(const char *);
 }
@@ -107,15 +107,15 @@ size_t remote_list_options(const struct cli_command *command,
         CHECK(count < OPTIONS_MAX || !is_offered(row, takes));
         bool is_json = offset_of(row) == offsetof(struct remote, is_json);
         // The options of all client commands are explained once, by "help connection".
-        bool is_shared = takes_of(row) == 0 && !is_json && command->run_client != NULL;
+        bool is_shared = takes_of(row) == 0 && !is_json && command->run_client != nullptr;
         if (is_offered(row, takes) && !(is_json && command->has_no_output)) {
             out[count++] =
                 (struct cli_option){row->name, row->argument, offset_of(row),
-                                    row->argument != NULL ? CLI_VALUE : CLI_FLAG,
-                                    .help = is_shared ? NULL : row->help};
+                                    row->argument != nullptr ? CLI_VALUE : CLI_FLAG,
+                                    .help = is_shared ? nullptr : row->help};
         }
     }
-    out[count] = (struct cli_option){0};
+    out[count] = (struct cli_option){};
     return count;
 }
 
@@ -126,7 +126,8 @@ static const char *dash_advice_of(uint32_t takes)
     if ((takes & TAKES_VALUE) != 0) {
         return "pass a value that begins with \"-\" with --text or after --";
     }
-    return (takes & TAKES_KEY) != 0 ? "pass a key that begins with \"-\" after --" : NULL;
+    return (takes & TAKES_KEY) != 0 ? "pass a key that begins with \"-\" after --"
+                                    : nullptr;
 }
 
 /* Removes "--" and all arguments after it. Returns those arguments, or NULL if there is no "--". */
@@ -134,12 +135,12 @@ static char **take_job(int *argc, char **argv)
 {
     for (int i = 1; i < *argc; i++) {
         if (strcmp(argv[i], "--") == 0) {
-            argv[i] = NULL;
+            argv[i] = nullptr;
             *argc = i;
             return &argv[i + 1];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Removes a negative number, which would be parsed as an option. Returns it, or NULL. */
@@ -150,12 +151,12 @@ static const char *take_negative(int *argc, char **argv)
             return cli_take_argument(argc, argv, i);
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static const char *surplus_advice(const struct remote *remote, uint32_t operation)
 {
-    if (remote->text != NULL || remote->file != NULL) {
+    if (remote->text != nullptr || remote->file != nullptr) {
         return "; an option already sets the value";
     }
     if (op_takes(operation, TAKES_VALUE)) {
@@ -202,8 +203,8 @@ static void report_missing(const struct remote *remote, uint32_t operation)
 static bool check_arguments(const struct remote *remote, uint32_t operation)
 {
     bool has_key = op_takes(operation, TAKES_KEY);
-    int value =
-        op_takes(operation, TAKES_VALUE) && remote->text == NULL && remote->file == NULL;
+    int value = op_takes(operation, TAKES_VALUE) && remote->text == nullptr &&
+                remote->file == nullptr;
     bool may_miss_key = op_takes(operation, TAKES_PREFIX) && !op_is_write(operation);
     int least = (has_key && !may_miss_key) + value;
     int most = has_key + value + op_takes(operation, TAKES_AMOUNT) +
@@ -227,7 +228,7 @@ bool remote_check_lock_arguments(const struct remote *remote)
         log_message("consens lock: unexpected argument \"%s\"; put the command after "
                     "--: consens lock NAME -- COMMAND [ARGUMENT...]",
                     arguments->values[1]);
-    } else if (remote->child_argv == NULL || remote->child_argv[0] == NULL) {
+    } else if (remote->child_argv == nullptr || remote->child_argv[0] == nullptr) {
         log_message("consens lock: the command is missing: consens lock %s -- COMMAND",
                     arguments->values[0]);
     } else {
@@ -243,15 +244,15 @@ bool remote_check_prefix(const struct remote *remote, const char *prefix)
                                                view_of_text(remote->values[OPTION_END])},
                             (struct prefix_options){remote->flags[OPTION_PARTIAL],
                                                     remote->flags[OPTION_ALL]});
-    if (reason != NULL) {
+    if (reason != nullptr) {
         log_message("consens %s: %s", remote->command, reason);
     }
-    return reason == NULL;
+    return reason == nullptr;
 }
 
 static bool check_combination(const struct remote *remote)
 {
-    int conditions = (remote->values[OPTION_IF_REVISION] != NULL) +
+    int conditions = (remote->values[OPTION_IF_REVISION] != nullptr) +
                      remote->flags[OPTION_IF_EXISTS] + remote->flags[OPTION_IF_ABSENT];
     if (conditions > 1) {
         log_message("consens %s: use at most one of --if-absent, --if-exists and "
@@ -259,7 +260,7 @@ static bool check_combination(const struct remote *remote)
                     remote->command);
         return false;
     }
-    if (remote->text != NULL && remote->file != NULL) {
+    if (remote->text != nullptr && remote->file != nullptr) {
         log_message("consens %s: use either --text or --file", remote->command);
         return false;
     }
@@ -275,23 +276,24 @@ int cli_run_client(const struct cli_command *command, int argc, char **argv)
     struct remote given = {.command = argv[0], .operation = command->operation};
     struct remote *remote = &given;
     uint32_t takes = remote_takes_of(command);
-    struct cli_option options[OPTIONS_MAX + 1] = {0};
+    struct cli_option options[OPTIONS_MAX + 1] = {};
     size_t count = remote_list_options(command, options);
     for (const struct cli_option *own = command->options; cli_is_row(own); own++) {
         CHECK(count < OPTIONS_MAX);
         options[count++] = *own;
     }
-    remote->child_argv = command->takes_job ? take_job(&argc, argv) : NULL;
-    remote->negative = (takes & TAKES_AMOUNT) != 0 ? take_negative(&argc, argv) : NULL;
-    const char *advice = !command->takes_job          ? dash_advice_of(takes)
-                         : remote->child_argv == NULL ? "put the command after --"
-                                                      : NULL;
+    remote->child_argv = command->takes_job ? take_job(&argc, argv) : nullptr;
+    remote->negative = (takes & TAKES_AMOUNT) != 0 ? take_negative(&argc, argv) : nullptr;
+    const char *advice = !command->takes_job             ? dash_advice_of(takes)
+                         : remote->child_argv == nullptr ? "put the command after --"
+                                                         : nullptr;
     int code = cli_parse(argc, argv, options, remote, advice, &remote->arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
-    struct error error = {0};
-    bool takes_fence = remote->values[OPTION_FENCE] == NULL && (takes & TAKES_GUARD) != 0;
+    struct error error = {};
+    bool takes_fence =
+        remote->values[OPTION_FENCE] == nullptr && (takes & TAKES_GUARD) != 0;
     if ((takes_fence || strcmp(argv[0], "lock") == 0) &&
         !environment_check_filled(environ, "CONSENS_FENCE", "write without a fence",
                                   &error)) {
@@ -320,8 +322,8 @@ bool remote_read_number(const struct remote *remote,
                         uint64_t *number)
 {
     struct value value = {.number = *number};
-    struct error error = {0};
-    if (remote->values[id] != NULL &&
+    struct error error = {};
+    if (remote->values[id] != nullptr &&
         !value_parse(&rule, remote->values[id], &value, &error)) {
         const char *text = remote->values[id];
         if (rule.type == VALUE_DURATION && text[strspn(text, "0123456789")] == '\0') {
@@ -347,7 +349,7 @@ static bool
 set_option(const struct remote *remote, const struct row *row, consens_request_t *request)
 {
     const struct option_row *option = option_row_of(row->id);
-    const char *text = row->argument != NULL ? remote->values[row->id] : row->name;
+    const char *text = row->argument != nullptr ? remote->values[row->id] : row->name;
     const struct value_rule count = {.type = VALUE_COUNT, .max = INT64_MAX};
     const struct value_rule duration = {VALUE_DURATION, .min = 1, .max = option->max};
     struct option_value value = {.text = view_of_text(text)};
@@ -391,7 +393,7 @@ bool remote_set_options(const struct remote *remote, consens_request_t *request)
     }
     for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
         bool is_given = row->id < OPTION_COUNT &&
-                        (remote->flags[row->id] || remote->values[row->id] != NULL);
+                        (remote->flags[row->id] || remote->values[row->id] != nullptr);
         if (is_given && is_offered(row, takes) && !is_set_by_command(row) &&
             !set_option(remote, row, request)) {
             return false;

@@ -17,29 +17,29 @@
 /* Either of --endpoints and --config hides both variables, which may name another cluster. */
 void sources_read(const struct target_options *options, struct sources *out)
 {
-    bool is_given = options->endpoints != NULL || options->config != NULL;
+    bool is_given = options->endpoints != nullptr || options->config != nullptr;
     out->endpoints = is_given ? options->endpoints
                               : environment_read("CONSENS_ENDPOINTS", out->variables[0]);
     out->config = is_given ? options->config
                            : environment_read("CONSENS_CONFIG", out->variables[1]);
-    out->is_secret_option = options->secret != NULL;
+    out->is_secret_option = options->secret != nullptr;
     out->secret = out->is_secret_option
                       ? options->secret
                       : environment_read("CONSENS_SECRET", out->variables[4]);
-    out->account = options->account.name[0] != '\0' ? &options->account : NULL;
-    out->token = options->token_file != NULL ? options->token
-                 : out->account != NULL
-                     ? NULL
+    out->account = options->account.name[0] != '\0' ? &options->account : nullptr;
+    out->token = options->token_file != nullptr ? options->token
+                 : out->account != nullptr
+                     ? nullptr
                      : environment_read("CONSENS_TOKEN", out->variables[2]);
-    out->ca = options->ca != NULL ? options->ca
-                                  : environment_read("CONSENS_CA", out->variables[3]);
+    out->ca = options->ca != nullptr ? options->ca
+                                     : environment_read("CONSENS_CA", out->variables[3]);
 }
 
 bool sources_check_filled(const struct target_options *options, struct error *out_error)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
-    return options->endpoints != NULL || options->config != NULL ||
-           environment_read("CONSENS_ENDPOINTS", text) != NULL ||
+    return options->endpoints != nullptr || options->config != nullptr ||
+           environment_read("CONSENS_ENDPOINTS", text) != nullptr ||
            (environment_check_filled(environ, "CONSENS_ENDPOINTS",
                                      "use CONSENS_CONFIG or the default node",
                                      out_error) &&
@@ -51,10 +51,11 @@ static bool names_nodes(const struct sources *sources)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
     const char *client = environment_read("CONSENS_CLIENT", text);
-    return sources->endpoints != NULL || sources->config != NULL ||
-           (client != NULL && client[0] != '/') || // a script may keep the program there
-           environment_read("CONSENS_NODES", text) != NULL ||
-           environment_read("CONSENS_HTTP", text) != NULL;
+    return sources->endpoints != nullptr || sources->config != nullptr ||
+           (client != nullptr &&
+            client[0] != '/') || // a script may keep the program there
+           environment_read("CONSENS_NODES", text) != nullptr ||
+           environment_read("CONSENS_HTTP", text) != nullptr;
 }
 
 /* A dangling link or a closed directory may hide the file, so only a missing name counts. */
@@ -65,7 +66,7 @@ bool sources_add_system_file(struct sources *sources, struct error *out_error)
     char *path = sources->system_file;
     struct stat status;
     (void)snprintf(path, sizeof sources->system_file, "%s/" SYSTEM_FILE_NAME,
-                   directory != NULL ? directory : SYSTEM_DIRECTORY);
+                   directory != nullptr ? directory : SYSTEM_DIRECTORY);
     if (names_nodes(sources) ||
         (lstat(path, &status) != 0 && (errno == ENOENT || errno == ENOTDIR))) {
         return true;
@@ -92,14 +93,14 @@ static bool load_with_variables(const struct sources *sources,
                                 struct error *out_skipped,
                                 struct error *out_error)
 {
-    struct settings_environment environment = {0};
+    struct settings_environment environment = {};
     struct settings_source server;
     settings_source_from_environment(&environment, &server);
     const struct settings_source source = {
         .file = sources->config,
         .node = server.node,
         .nodes = server.nodes,
-        .secret = sources->is_secret_option ? sources->secret : NULL,
+        .secret = sources->is_secret_option ? sources->secret : nullptr,
         .variables = server.variables,
         .out_skipped = out_skipped,
         .is_any_node = true,
@@ -118,11 +119,12 @@ bool sources_load_settings(const struct sources *sources,
     char node[ENVIRONMENT_TEXT_BYTES];
     const struct settings_source bare = {
         .file = sources->config,
-        .node = sources->config != NULL ? environment_read("CONSENS_NODE", node) : NULL,
+        .node =
+            sources->config != nullptr ? environment_read("CONSENS_NODE", node) : nullptr,
         .secret = sources->secret,
         .is_any_node = true,
         .is_client = true};
-    struct error ignored = {0};
+    struct error ignored = {};
     return load_with_variables(sources, out, &ignored, out_error) ||
            settings_load(&bare, out, ignored.text, sizeof ignored.text) == 0;
 }
@@ -132,7 +134,7 @@ bool sources_load_variables(const struct sources *sources,
                             struct settings *out,
                             struct error *out_error)
 {
-    struct error skipped = {0};
+    struct error skipped = {};
     if (!load_with_variables(sources, out, &skipped, out_error)) {
         return false;
     }

@@ -37,8 +37,8 @@ static_assert((int)SETTINGS_PATH_BYTES <= (int)CREDENTIAL_PATH_BYTES, "a path fi
 
 static bool parse_token_file(const char *path, struct token *out, struct error *out_error)
 {
-    struct cs_buffer text = {0};
-    struct error reason = {0};
+    struct cs_buffer text = {};
+    struct error reason = {};
     int error = input_read_file(path, TOKEN_FILE_BYTES_MAX, &text);
     bool is_token = error == 0 && token_parse(view_of_buffer(&text), out, &reason);
     buffer_fini(&text);
@@ -57,30 +57,30 @@ static bool parse_token_file(const char *path, struct token *out, struct error *
 /* NULL unsets the variable. No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe) */
 static void set_variable(const char *name, const char *value)
 {
-    bool is_set = (value != NULL ? setenv(name, value, 1) : unsetenv(name)) == 0;
+    bool is_set = (value != nullptr ? setenv(name, value, 1) : unsetenv(name)) == 0;
     CHECK(is_set);
 }
 // NOLINTEND(concurrency-mt-unsafe)
 
 void target_export(const struct target_options *options)
 {
-    if (options->endpoints != NULL || options->config != NULL) {
+    if (options->endpoints != nullptr || options->config != nullptr) {
         set_variable("CONSENS_ENDPOINTS", options->endpoints);
         set_variable("CONSENS_CONFIG", options->config);
     }
-    if (options->secret != NULL) {
+    if (options->secret != nullptr) {
         set_variable("CONSENS_SECRET", options->secret);
     }
-    if (options->token_file != NULL) {
+    if (options->token_file != nullptr) {
         set_variable("CONSENS_TOKEN", options->token);
-        set_variable("CONSENS_USER", NULL);
+        set_variable("CONSENS_USER", nullptr);
     }
     if (options->account.name[0] != '\0') {
         set_variable("CONSENS_USER", options->account.name);
         set_variable("CONSENS_PASSWORD", options->account.password);
-        set_variable("CONSENS_TOKEN", NULL);
+        set_variable("CONSENS_TOKEN", nullptr);
     }
-    if (options->ca != NULL) {
+    if (options->ca != nullptr) {
         set_variable("CONSENS_CA", options->ca);
     }
 }
@@ -89,7 +89,7 @@ static bool differs_from_variable(const char *option, const char *name)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
     const char *value = environment_read(name, text);
-    return option != NULL && (value == NULL || strcmp(option, value) != 0);
+    return option != nullptr && (value == nullptr || strcmp(option, value) != 0);
 }
 
 /* If so, the fencing tokens that a nested `consens lock` inherits may be of another cluster. */
@@ -113,10 +113,10 @@ static bool offers_secure_port(const struct settings *settings,
 {
     for (uint32_t i = 0; i < settings->node_count; i++) {
         struct address address;
-        struct error ignored = {0};
+        struct error ignored = {};
         if (address_read("tcp://", settings->nodes[i].client_secure, &address,
                          &ignored) &&
-            (given == NULL || given->locate != NULL ||
+            (given == nullptr || given->locate != nullptr ||
              given->address.port == address.port)) {
             return true;
         }
@@ -160,14 +160,14 @@ int target_load_secrets(const char *command,
                         const struct target_options *options,
                         struct secrets *out_secrets)
 {
-    struct sources sources = {0};
-    struct settings settings = {0};
+    struct sources sources = {};
+    struct settings settings = {};
     struct error error = {
         "the secret is missing; pass --config FILE or --secret FILE, or set "
         "CONSENS_SECRET"};
     sources_read(options, &sources);
-    if ((sources.secret == NULL && !sources_add_system_file(&sources, &error)) ||
-        (sources.config == NULL && sources.secret == NULL) ||
+    if ((sources.secret == nullptr && !sources_add_system_file(&sources, &error)) ||
+        (sources.config == nullptr && sources.secret == nullptr) ||
         !sources_load_settings(&sources, &settings, &error)) {
         return console_fail(command, CLI_USAGE, &error);
     }
@@ -209,7 +209,7 @@ static bool load_root(struct client_credential *credential, struct error *out_er
 /* Runs on the client's I/O thread. */
 static void reload_root(struct client_credential *credential)
 {
-    struct error ignored = {0};
+    struct error ignored = {};
     (void)load_root(credential, &ignored);
 }
 
@@ -237,7 +237,7 @@ static bool act_as_root(const struct settings *settings,
 static void reload_server_keys(struct client_credential *credential)
 {
     struct secrets secrets;
-    struct error ignored = {0};
+    struct error ignored = {};
     if (!secrets_load(credential->file, &secrets, &ignored)) {
         return;
     }
@@ -295,7 +295,7 @@ static bool use_account(const struct sources *sources,
                         struct error *out_error)
 {
     bool has_secret = settings_security(settings) == SETTINGS_SECURE;
-    bool expects_encryption = sources->ca != NULL;
+    bool expects_encryption = sources->ca != nullptr;
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
         const struct endpoint *endpoint = &target->endpoints.items[i];
         expects_encryption |= url_is_https(endpoint) || url_lacks_scheme(endpoint);
@@ -316,14 +316,15 @@ static bool find_credential(const struct sources *sources,
                             struct target *target,
                             struct error *out_error)
 {
-    if (sources->account != NULL) {
+    if (sources->account != nullptr) {
         return use_account(sources, settings, target, out_error);
     }
-    if (sources->token != NULL) {
+    if (sources->token != nullptr) {
         return use_token(sources, settings, &target->credential, out_error);
     }
-    if (may_act_as_root(settings, sources->endpoints != NULL ? &target->endpoints.items[0]
-                                                             : NULL)) {
+    if (may_act_as_root(settings, sources->endpoints != nullptr
+                                      ? &target->endpoints.items[0]
+                                      : nullptr)) {
         return variables_check_root(environ, out_error) &&
                act_as_root(settings, &target->credential, out_error);
     }
@@ -341,7 +342,7 @@ static bool find_credential(const struct sources *sources,
                 target->endpoints.items[i].name);
         }
     }
-    return sources->ca == NULL ||
+    return sources->ca == nullptr ||
            error_set(out_error,
                      "a CA file is given, but no token; set CONSENS_TOKEN or use "
                      "--token-file, or omit --ca and CONSENS_CA to connect "
@@ -376,7 +377,7 @@ static bool read_named_endpoints(const struct sources *sources,
                                  struct error *out_error)
 {
     if (!sources_load_settings(sources, out_settings, out_error) &&
-        sources->secret != NULL && sources->token == NULL) {
+        sources->secret != nullptr && sources->token == nullptr) {
         return false;
     }
     if (sources->endpoints[strspn(sources->endpoints, ", \t\n")] == '\0') {
@@ -408,29 +409,31 @@ static bool read_own_endpoints(const struct sources *sources,
                                struct error *out_error)
 {
     char list[ENDPOINTS_BYTES];
-    if (sources->config != NULL
+    if (sources->config != nullptr
             ? !sources_load_settings(sources, out_settings, out_error)
             : !sources_load_variables(sources, out_settings, out_error)) {
         return false;
     }
-    const bool is_named = sources->config != NULL && !sources_has_system_file(sources);
+    const bool is_named = sources->config != nullptr && !sources_has_system_file(sources);
     if (!out_settings->is_file_cluster && is_named) {
         return error_set(out_error,
                          "%s lists no nodes; pass their URLs with "
                          "--endpoints http://HOST:PORT,... or in CONSENS_ENDPOINTS",
                          sources->config);
     }
-    list_endpoints(out_settings,
-                   needs_credential || sources->token != NULL ||
-                       (sources->account == NULL && may_act_as_root(out_settings, NULL)),
-                   list);
+    list_endpoints(
+        out_settings,
+        needs_credential || sources->token != nullptr ||
+            (sources->account == nullptr && may_act_as_root(out_settings, nullptr)),
+        list);
     if (list[0] == '\0') {
         return error_set(out_error,
                          "%s has \"insecure = 1\", so the client ports are plain and "
                          "accept no token. Give the nodes a client-secure address and "
                          "restart them, or use HTTPS (/-/tokens) with the token that "
                          "\"consens token root\" prints",
-                         sources->config != NULL ? sources->config : "the environment");
+                         sources->config != nullptr ? sources->config
+                                                    : "the environment");
     }
     bool is_parsed = endpoints_parse(list, out_endpoints, out_error);
     if (!is_named && strcmp(list, CONSENS_DEFAULT_ENDPOINT ",") == 0) {
@@ -446,19 +449,19 @@ static bool read_own_endpoints(const struct sources *sources,
 static int
 find(const struct target_options *options, struct target *target, struct error *out_error)
 {
-    struct sources sources = {0};
-    struct settings settings = {0};
+    struct sources sources = {};
+    struct settings settings = {};
     sources_read(options, &sources);
     if (!sources_check_filled(options, out_error) ||
         !sources_add_system_file(&sources, out_error)) {
         return CLI_USAGE;
     }
     bool is_found =
-        sources.endpoints == NULL
+        sources.endpoints == nullptr
             ? read_own_endpoints(&sources, options->needs_credential, &settings,
                                  &target->endpoints, out_error)
             : read_named_endpoints(&sources, &settings, &target->endpoints, out_error);
-    bool is_plain = sources.token == NULL && settings.secret[0] == '\0';
+    bool is_plain = sources.token == nullptr && settings.secret[0] == '\0';
     if (!is_found || (is_plain && !environment_check_filled(environ, "CONSENS_SECRET",
                                                             "connect without encryption",
                                                             out_error))) {
@@ -468,8 +471,8 @@ find(const struct target_options *options, struct target *target, struct error *
         return CLI_DENIED;
     }
     allow_tunnels(sources.ca, target);
-    target->credential.advice = sources.account != NULL            ? ADVICE_USER
-                                : sources.token != NULL            ? ADVICE_TOKEN
+    target->credential.advice = sources.account != nullptr         ? ADVICE_USER
+                                : sources.token != nullptr         ? ADVICE_TOKEN
                                 : target->credential.key_count > 0 ? ADVICE_SECRET
                                                                    : ADVICE_NO_CREDENTIAL;
     return CLI_OK;
@@ -478,8 +481,8 @@ find(const struct target_options *options, struct target *target, struct error *
 /* Prints no error, because the caller is still choosing between the native port and etcd's API. */
 bool target_is_usable(const struct target_options *options)
 {
-    struct target target = {0};
-    struct error ignored = {0};
+    struct target target = {};
+    struct error ignored = {};
     return find(options, &target, &ignored) == CLI_OK && !target.credential.forbids_plain;
 }
 
@@ -487,7 +490,7 @@ int target_find(const char *command,
                 const struct target_options *options,
                 struct target *out_target)
 {
-    struct error error = {0};
+    struct error error = {};
     *out_target = (struct target){.command = command};
     if (options->may_need_user) {
         log_message(
@@ -503,15 +506,15 @@ int target_find(const char *command,
 consens_client_t *
 target_try_connect(const struct target *target, uint32_t mask, struct error *out_error)
 {
-    struct endpoints chosen = {0};
+    struct endpoints chosen = {};
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
         if ((mask >> i & 1u) != 0) {
             chosen.items[chosen.count++] = target->endpoints.items[i];
         }
     }
     consens_client_t *client = client_new(&chosen, &target->credential, out_error);
-    if (client == NULL) {
-        return NULL;
+    if (client == nullptr) {
+        return nullptr;
     }
     client_bind(client, true); // a command's later requests build on its earlier results
     if (mask != TARGET_ANY_NODE) {
@@ -522,9 +525,9 @@ target_try_connect(const struct target *target, uint32_t mask, struct error *out
 
 consens_client_t *target_connect(const struct target *target, uint32_t mask)
 {
-    struct error error = {0};
+    struct error error = {};
     consens_client_t *client = target_try_connect(target, mask, &error);
-    if (client == NULL) {
+    if (client == nullptr) {
         (void)console_fail(target->command, CLI_USAGE, &error);
     }
     return client;
@@ -540,18 +543,18 @@ consens_client_t *target_connect(const struct target *target, uint32_t mask)
 static bool asks_for_password(const char *command, struct target_options *options)
 {
     struct target target = {.command = command};
-    struct error ignored = {0};
+    struct error ignored = {};
     if (find(options, &target, &ignored) != CLI_OK) {
         return false; // target_find() reports it
     }
     bool is_root = target.credential.key_count > 0;
     options->may_need_user = is_root;
     consens_client_t *client = target_connect(&target, TARGET_ANY_NODE);
-    if (client == NULL) {
+    if (client == nullptr) {
         return false;
     }
     consens_request_t *request =
-        request_of(is_root ? OP_AUTH_READ : OP_PERMIT, "", 0, NULL, 0);
+        request_of(is_root ? OP_AUTH_READ : OP_PERMIT, "", 0, nullptr, 0);
     static_assert(AUTH_GET_STATUS == 0, "the request needs no amount");
     consens_future_t *future = consens_send(client, request);
     const struct consens_answer *answer = consens_future_get(future);
@@ -570,14 +573,14 @@ static int read_account(const char *command, struct target_options *options)
     char token[ENVIRONMENT_TEXT_BYTES];
     char user[ENVIRONMENT_TEXT_BYTES];
     struct error error = {"both a token and a user are given; use only one of them"};
-    bool has_token = environment_read("CONSENS_TOKEN", token) != NULL;
-    if (options->user == NULL && account_is_bare_variable() &&
+    bool has_token = environment_read("CONSENS_TOKEN", token) != nullptr;
+    if (options->user == nullptr && account_is_bare_variable() &&
         (has_token || !asks_for_password(command, options))) {
         return CLI_OK;
     }
-    bool has_both = options->user != NULL
-                        ? options->token_file != NULL
-                        : has_token && environment_read("CONSENS_USER", user) != NULL;
+    bool has_both = options->user != nullptr
+                        ? options->token_file != nullptr
+                        : has_token && environment_read("CONSENS_USER", user) != nullptr;
     return has_both || !account_read(options->user, &options->account, &error)
                ? console_fail(command, CLI_USAGE, &error)
                : CLI_OK;
@@ -586,8 +589,8 @@ static int read_account(const char *command, struct target_options *options)
 int target_read_credential(const char *command, struct target_options *options)
 {
     struct token token;
-    struct error error = {0};
-    if (options->token_file == NULL || options->user != NULL) {
+    struct error error = {};
+    if (options->token_file == nullptr || options->user != nullptr) {
         return read_account(command, options);
     }
     if (!parse_token_file(options->token_file, &token, &error)) {

@@ -33,7 +33,7 @@ static bool has_scheme(const struct endpoint *endpoint, const char *scheme)
 
 bool url_lacks_scheme(const struct endpoint *endpoint)
 {
-    return strstr(endpoint->name, "://") == NULL;
+    return strstr(endpoint->name, "://") == nullptr;
 }
 
 bool url_is_https(const struct endpoint *endpoint)
@@ -45,7 +45,7 @@ bool url_is_https(const struct endpoint *endpoint)
 bool url_lacks_port(const struct endpoint *endpoint)
 {
     const char *slashes = strstr(endpoint->name, "//");
-    return slashes != NULL && address_split(slashes).port == NULL;
+    return slashes != nullptr && address_split(slashes).port == nullptr;
 }
 
 /* ---- errors ------------------------------------------------------------------------ */
@@ -177,7 +177,7 @@ static void choose_advertised(const struct endpoint *endpoint,
                               struct host *host)
 {
     struct address advertised = node->client_advertised;
-    struct error why = {0};
+    struct error why = {};
     bool is_first = direct_port == 0 ||
                     (node->http_advertised.port == reached->port &&
                      url_is_same_host(&node->http_advertised, &endpoint->address));
@@ -261,12 +261,12 @@ void url_take_response(const struct endpoint *endpoint,
                        const struct fetch_response *response,
                        struct host *out_host)
 {
-    struct listeners node = {0};
+    struct listeners node = {};
     const json_t *code = json_object_get(response->body, "code");
     // The request is well-formed, so a node can only object to its lack of TLS.
     bool is_malformed = view_is_text(in_json_view(code), "malformed") ||
                         json_integer_value(code) == GRPC_INVALID_ARGUMENT;
-    *out_host = (struct host){0};
+    *out_host = (struct host){};
     if (response->is_zeromq) {
         refuse(out_host, "it is not an HTTP port; if it is a client port, write tcp://");
     } else if (read_listeners(response->body, &node)) {
@@ -363,8 +363,8 @@ static void ask(const struct endpoint *endpoint,
                                           .patience_ms = patience_ms,
                                           .is_https = url_is_https(endpoint)};
     struct fetch_response response;
-    struct error reason = {0};
-    *out_host = (struct host){0};
+    struct error reason = {};
+    *out_host = (struct host){};
     if (recall_probe(endpoint, address, out_host)) {
         return;
     }
@@ -433,7 +433,7 @@ static void locate(const struct endpoint *endpoint, struct host *host)
     *host = (struct host){.error = "its host has only link-local or multicast addresses"};
     for (uint32_t i = 0; i < resolved.count; i++) {
         struct address address;
-        struct error ignored = {0};
+        struct error ignored = {};
         if (!address_read("tcp://", resolved.addresses[i], &address, &ignored)) {
             continue;
         }
@@ -459,7 +459,7 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
     char text[ENDPOINT_BYTES] = "";
     char *authority = endpoint->name + strlen(scheme);
     size_t bytes = strcspn(authority, "/?#");
-    if (strchr(authority, '@') != NULL) {
+    if (strchr(authority, '@') != nullptr) {
         (void)snprintf(authority, sizeof endpoint->name - strlen(scheme), "...");
         return error_set(out_reason, "it has a user name; remove it, and pass a token in "
                                      "CONSENS_TOKEN or with --token-file, and a proxy's "
@@ -496,7 +496,7 @@ bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason)
     if (url_is_https(endpoint) || has_scheme(endpoint, HTTP)) {
         return read_url(endpoint, url_is_https(endpoint) ? HTTPS : HTTP, out_reason);
     }
-    if (url_lacks_scheme(endpoint) && address_split(endpoint->name).port != NULL) {
+    if (url_lacks_scheme(endpoint) && address_split(endpoint->name).port != nullptr) {
         return read_url(endpoint, "", out_reason);
     }
     return error_set(out_reason,

@@ -17,9 +17,9 @@ static struct undo_change change_of(const struct part *part, const struct kv_ite
 {
     const uint64_t left_ms = minus(item->deadline_ms, part->backup->head.time_ms);
     // Another cluster's keys count as older than all here, so no owner or lease here is theirs.
-    const uint64_t revision = part->backup->kv == NULL ? 0
-                              : part->is_own           ? item->modified_revision
-                                                       : 1;
+    const uint64_t revision = part->backup->kv == nullptr ? 0
+                              : part->is_own              ? item->modified_revision
+                                                          : 1;
     return (struct undo_change){.revision = revision,
                                 .write = {.key = item->key,
                                           .value = item->value,
@@ -39,7 +39,7 @@ static uint32_t add_marker(struct part *part, const struct kv_item *item)
     struct kv_item marker;
     undo_append_marker(&name, item->key);
     const bool is_lock =
-        part->backup->kv != NULL &&
+        part->backup->kv != nullptr &&
         kv_get(part->backup->kv, view_of_buffer(&name), &marker) == CS_OK;
     buffer_fini(&name);
     if (is_lock) {
@@ -110,7 +110,7 @@ void backup_part_pack_items(struct cs_buffer *out,
                             struct backup_items items,
                             struct cs_view after)
 {
-    struct part part = {.backup = &(struct backup){0}, .page.after = after};
+    struct part part = {.backup = &(struct backup){}, .page.after = after};
     for (size_t i = 0; i < items.count && add_item(&part, &items.items[i]);) {
         i++;
     }

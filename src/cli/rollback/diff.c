@@ -27,7 +27,7 @@ static struct piece next_piece(struct piece last)
     const struct cs_view rest = last.rest;
     const bool continues = !ends_line(last.text);
     const bool is_long = continues || (rest.bytes > PIECE_BYTES &&
-                                       memchr(rest.data, '\n', PIECE_BYTES) == NULL);
+                                       memchr(rest.data, '\n', PIECE_BYTES) == nullptr);
     struct piece next = {view_of(rest.data, 0), rest, last.line + !continues, continues};
     for (bool has_ended = false; !has_ended && next.rest.bytes > 0;) {
         const uint8_t first = next.rest.data[0];
@@ -110,7 +110,7 @@ void diff_append(struct cs_buffer *out, struct cs_view current, struct cs_view w
     const size_t end = out->bytes + DIFF_VALUE_BYTES;
     struct piece from = next_piece((struct piece){.rest = current});
     struct piece to = next_piece((struct piece){.rest = wanted});
-    struct piece context = {0};
+    struct piece context = {};
     while (from.text.bytes + to.text.bytes > 0) {
         if (view_compare(from.text, to.text) == 0) {
             context = from;

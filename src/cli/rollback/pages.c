@@ -43,7 +43,7 @@ int undo_pages_open(struct undo_pages *pages,
                               .arguments = {1, prefix}};
     pages->remote = remote;
     pages->fence = given->values[OPTION_FENCE];
-    pages->undoing.has_as_of = given->values[OPTION_AS_OF] != NULL;
+    pages->undoing.has_as_of = given->values[OPTION_AS_OF] != nullptr;
     consens_request_t *txn = consens_request_txn();
     const bool is_valid =
         remote_set_options(given, txn) &&
@@ -64,13 +64,13 @@ static consens_request_t *request_page(const struct undo_pages *pages,
 {
     const struct key_range range = undo_pages_range(pages);
     consens_request_t *request =
-        request_of(OP_UNDO, range.key.data, range.key.bytes, NULL, 0);
+        request_of(OP_UNDO, range.key.data, range.key.bytes, nullptr, 0);
     request->base.undoing = pages->undoing;
     request->base.past.revision = pages->revision;
     (void)remote_set_options(pages->remote, request);
     request_set_option(request, OPTION_AFTER, (struct option_value){.text = after});
-    struct cs_buffer part = {0};
-    if (pages->backup.kv != NULL) {
+    struct cs_buffer part = {};
+    if (pages->backup.kv != nullptr) {
         (void)backup_part_pack(&part, &pages->backup, pages->cluster, range, after);
     } else if (pages->has_state) {
         backup_part_pack_items(&part, pages->state, after);
@@ -108,13 +108,13 @@ static int fetch(struct undo_pages *pages, struct cursor *cursor)
 {
     struct cluster_query *query = &pages->query;
     consens_request_t *request = request_page(pages, view_of_buffer(&cursor->after));
-    const bool has_planner = pages->planner != NULL;
+    const bool has_planner = pages->planner != nullptr;
     consens_future_destroy(&cursor->future);
     cursor->future = consens_send(has_planner ? pages->planner : query->client, request);
     const struct consens_answer *answer = consens_future_get(cursor->future);
     if (!is_final(answer) && (has_planner || !answer->is_retryable)) {
         pages->planner = cluster_query_ask(query, request, is_final, &cursor->future,
-                                           &(struct endpoint){0});
+                                           &(struct endpoint){});
         answer = consens_future_get(cursor->future);
     }
     consens_request_destroy(&request);
@@ -156,7 +156,7 @@ static void add_to_whole(struct undo_pages *pages, const struct undo_page *page)
     struct undo_change change;
     for (struct cs_view rest = page->changes;
          !whole->has_more && undo_change_take(&rest, &change);) {
-        change.current = view_of(NULL, 0);
+        change.current = view_of(nullptr, 0);
         undo_change_pack(&pages->changes, &change);
         pages->change_bytes += undo_change_bytes(&change);
         pages->change_count++;
@@ -174,11 +174,11 @@ static void add_to_whole(struct undo_pages *pages, const struct undo_page *page)
 
 int undo_pages_preview(struct undo_pages *pages, undo_pages_visitor *visit, void *context)
 {
-    struct cursor cursor = {0};
+    struct cursor cursor = {};
     int code = CLI_OK;
     while ((code = fetch(pages, &cursor)) == CLI_OK) {
         add_to_whole(pages, &cursor.page);
-        if (visit != NULL) {
+        if (visit != nullptr) {
             visit(context, &cursor.page);
         }
         if (!advance(&cursor)) {
@@ -294,7 +294,7 @@ int undo_pages_write(struct undo_pages *pages, struct rollback_report *report)
     const struct undo_page *whole = &pages->whole;
     const bool may_free = whole->removed_bytes > 0 &&
                           (whole->has_more || whole->added_bytes <= whole->removed_bytes);
-    struct cursor cursor = {0};
+    struct cursor cursor = {};
     int code =
         whole->has_more ? UNDO_PAGES_OUTDATED : write_page(pages, whole, may_free, true);
     pages->undoing.is_confirmed = true;
@@ -304,7 +304,7 @@ int undo_pages_write(struct undo_pages *pages, struct rollback_report *report)
         code = write_from(pages, &cursor, may_free, report);
     }
     if (code == FULL) {
-        struct cursor freeing = {0};
+        struct cursor freeing = {};
         pages->undoing.only_frees = true;
         code = write_from(pages, &freeing, false, report);
         pages->undoing.only_frees = false;

@@ -39,8 +39,8 @@ static void print_change(struct rollback_report *report,
     const struct cs_view current = change->current;
     const struct cs_view wanted = change->write.value;
     FILE *stream = terminal_is(stdout) ? stdout : stderr;
-    struct cs_buffer lines = {0};
-    struct cs_buffer out = {0};
+    struct cs_buffer lines = {};
+    struct cs_buffer out = {};
     char from[TEXT_SHOWN_BYTES];
     char to[TEXT_SHOWN_BYTES];
     text_show(current, from);
@@ -81,7 +81,7 @@ static void print_change(struct rollback_report *report,
 
 static void print_key(struct rollback_report *report, const struct undo_change *change)
 {
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     console_clear_progress();
     if (report->remote->is_json) {
         struct json json = json_open_line(&line);
@@ -93,7 +93,7 @@ static void print_key(struct rollback_report *report, const struct undo_change *
     escape_append(&line, change->write.key);
     buffer_append(&line, "", 1);
     if (undo_is_skip(change->action) || !report->shows_values) {
-        struct cs_buffer out = {0};
+        struct cs_buffer out = {};
         add_action(&out, change, (const char *)line.data);
         if (undo_is_skip(change->action)) {
             text_format(&out, ": %s", undo_skip_text(change->action));
@@ -138,7 +138,7 @@ void rollback_report_totals(const struct rollback_report *report,
     const bool is_confirmed = report->remote->rollback.is_confirmed;
     console_clear_progress();
     if (report->remote->is_json) {
-        struct cs_buffer line = {0};
+        struct cs_buffer line = {};
         struct json json = json_open_line(&line);
         json_put_bool(&json, "written", is_confirmed);
         for (enum undo_action action = 0; action <= UNDO_SKIP_CHANGED; action++) {

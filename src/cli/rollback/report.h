@@ -11,9 +11,9 @@
 
 // clang-format off
 #define ROLLBACK_OPTIONS                                                                 \
-    {"yes", NULL, CLI_FIELD(struct remote, rollback.is_confirmed),                       \
+    {"yes", nullptr, CLI_FIELD(struct remote, rollback.is_confirmed),                    \
      .help = "write the changes instead of showing them"},                               \
-    {"values", NULL, CLI_FIELD(struct remote, rollback.shows_values),                    \
+    {"values", nullptr, CLI_FIELD(struct remote, rollback.shows_values),                 \
      .help = "show the values, even in a pipe or a CI log"}
 // clang-format on
 

@@ -16,14 +16,14 @@
 
 #include <inttypes.h>
 
-const struct cli_option cli_undo_options[] = {ROLLBACK_OPTIONS, {0}};
+const struct cli_option cli_undo_options[] = {ROLLBACK_OPTIONS, {}};
 const struct cli_option cli_rollback_options[] = {
     {"from", "BACKUP", CLI_FIELD(struct remote, backup),
      .help = "go back to a backup, or to a snapshot of etcd.\n"
              "In a directory: the newest backup, or the last one\n"
              "before --at and --revision. A file must have that revision"},
     ROLLBACK_OPTIONS,
-    {0},
+    {},
 };
 
 struct rollback {
@@ -40,7 +40,7 @@ struct rollback {
 static bool is_watched(void)
 {
     return terminal_is(stdout) &&
-           environment_read("CI", (char[ENVIRONMENT_TEXT_BYTES]){0}) == NULL;
+           environment_read("CI", (char[ENVIRONMENT_TEXT_BYTES]){}) == nullptr;
 }
 
 /* Connects. Returns the exit code; call finish() in any case. */
@@ -165,8 +165,8 @@ static bool is_emptying(struct rollback *rollback)
     consens_request_set_limit(list, 1);
     consens_request_set_keys_only(list);
     consens_request_set_revision(list, pages->undoing.back_to);
-    consens_future_t *future =
-        remote_send(pages->planner != NULL ? pages->planner : pages->query.client, list);
+    consens_future_t *future = remote_send(
+        pages->planner != nullptr ? pages->planner : pages->query.client, list);
     const bool is_empty = consens_future_get(future)->item_count == 0;
     consens_future_destroy(&future);
     return is_empty;
@@ -192,11 +192,11 @@ static int finish(struct rollback *rollback, int code)
     struct undo_pages *pages = &rollback->pages;
     const bool is_confirmed = rollback->remote.rollback.is_confirmed;
     if (code == CLI_OK) {
-        code = undo_pages_preview(pages, is_confirmed ? NULL : report_page,
+        code = undo_pages_preview(pages, is_confirmed ? nullptr : report_page,
                                   &rollback->report);
         explain_failure(rollback);
     }
-    if (code == CLI_OK && pages->backup.kv == NULL) {
+    if (code == CLI_OK && pages->backup.kv == nullptr) {
         pages->cluster = cluster_query_identify(pages->query.client);
         rollback->is_emptying = is_emptying(rollback);
     }
@@ -230,13 +230,13 @@ static int load_backup(struct rollback *rollback, const char *path, uint64_t *re
                     found, *revision);
         return CLI_USAGE;
     }
-    struct cs_buffer part = {0};
+    struct cs_buffer part = {};
     *revision = found;
     rollback->confirmation.backup = path;
     pages->cluster = cluster_query_identify(pages->query.client);
     rollback->is_emptying =
         backup_part_pack(&part, &pages->backup, 0, undo_pages_range(pages),
-                         view_of(NULL, 0)) == 0;
+                         view_of(nullptr, 0)) == 0;
     buffer_fini(&part);
     return CLI_OK;
 }
@@ -246,7 +246,7 @@ static int resolve_time(struct rollback *rollback, const char *at, uint64_t *out
     uint64_t time_s = clock_wall_us() / 1000000;
     const int code = at_resolve(&rollback->remote, at, out_revision);
     if (code == CLI_NOT_APPLIED &&
-        local_time_parse(at, time_s, &time_s, &(struct error){0})) {
+        local_time_parse(at, time_s, &time_s, &(struct error){})) {
         hints_explain_backups(&rollback->remote, time_s);
     }
     return code;
@@ -266,20 +266,20 @@ int cli_run_rollback(struct remote *remote)
         return CLI_USAGE;
     }
     const char *at = remote->values[OPTION_AT];
-    if ((at != NULL) == (revision > 0 || remote->backup != NULL)) {
+    if ((at != nullptr) == (revision > 0 || remote->backup != nullptr)) {
         log_message("consens rollback: pass one of --at TIME, --revision N and "
                     "--from BACKUP. Only a directory of backups takes a time");
         return CLI_USAGE;
     }
-    struct rollback rollback = {0};
+    struct rollback rollback = {};
     code = begin(&rollback, remote, remote->arguments.values);
-    if (code == CLI_OK && remote->backup != NULL) {
+    if (code == CLI_OK && remote->backup != nullptr) {
         code = load_backup(&rollback, remote->backup, &revision);
-    } else if (code == CLI_OK && at != NULL) {
+    } else if (code == CLI_OK && at != nullptr) {
         code = resolve_time(&rollback, at, &revision);
     }
-    rollback.pages.undoing.has_back_to = remote->backup == NULL;
-    rollback.pages.undoing.back_to = remote->backup == NULL ? revision : 0;
+    rollback.pages.undoing.has_back_to = remote->backup == nullptr;
+    rollback.pages.undoing.back_to = remote->backup == nullptr ? revision : 0;
     rollback.confirmation.revision = revision;
     return finish(&rollback, code);
 }
@@ -287,9 +287,9 @@ int cli_run_rollback(struct remote *remote)
 /* REVISION, or FIRST-LAST. */
 static bool parse_revisions(const char *argument, uint64_t *out_first, uint64_t *out_last)
 {
-    const bool is_span = strchr(argument, '-') != NULL;
+    const bool is_span = strchr(argument, '-') != nullptr;
     struct cs_view text = view_of_text(argument);
-    struct cs_view first = {0};
+    struct cs_view first = {};
     return text_take_part(&text, '-', &first) && text_parse_u64(first, out_first) &&
            text_parse_u64(is_span ? text : first, out_last) && *out_first > 0 &&
            *out_first <= *out_last;
@@ -299,7 +299,7 @@ int cli_run_undo(struct remote *remote)
 {
     const struct cli_arguments *arguments = &remote->arguments;
     char *prefix = arguments->count > 1 ? arguments->values[1] : (char[]){""};
-    struct rollback rollback = {0};
+    struct rollback rollback = {};
     struct hint *hint = &rollback.confirmation;
     if (arguments->count == 0 || arguments->count > 2 ||
         !parse_revisions(arguments->values[0], &hint->undone, &hint->last_undone)) {
@@ -310,7 +310,7 @@ int cli_run_undo(struct remote *remote)
     }
     // Without a prefix, the revision says which keys are meant.
     remote->flags[OPTION_ALL] |=
-        arguments->count == 1 && remote->values[OPTION_END] == NULL;
+        arguments->count == 1 && remote->values[OPTION_END] == nullptr;
     rollback.pages.revision = hint->last_undone;
     rollback.pages.undoing =
         (struct undoing){.has_back_to = true, .back_to = hint->undone - 1};

@@ -18,8 +18,8 @@
 /* `words` are those of the subcommand that precede a file. */
 static int load(const char *words, struct settings_source *source, struct settings *out)
 {
-    struct error error = {0};
-    if (source->file == NULL && access(PACKAGE_FILE, F_OK) == 0) {
+    struct error error = {};
+    if (source->file == nullptr && access(PACKAGE_FILE, F_OK) == 0) {
         log_message("consens config: " PACKAGE_FILE
                     " was not read. For that file, run \"%s config %s " PACKAGE_FILE "\"",
                     hints_program(stderr), words);
@@ -35,15 +35,15 @@ static int load(const char *words, struct settings_source *source, struct settin
 
 static int check(struct settings_source *source)
 {
-    const char *origin = source->file != NULL ? source->file : "environment";
-    struct settings settings = {0};
+    const char *origin = source->file != nullptr ? source->file : "environment";
+    struct settings settings = {};
     int code = load("check", source, &settings);
     code = code == CLI_OK ? server_check_files(&settings) : code;
     if (code != CLI_OK) {
         return code;
     }
     settings_warn_of_fixed_history(&settings);
-    if (settings.is_file_cluster || source->file == NULL) {
+    if (settings.is_file_cluster || source->file == nullptr) {
         (void)printf("%s: ok, %s\n", origin, plural_of(settings.node_count, "node").text);
     } else if (settings.is_file_blank) {
         (void)printf("%s: this file is empty: all settings have their defaults, and the "
@@ -57,7 +57,7 @@ static int check(struct settings_source *source)
 
 static int show(struct settings_source *source)
 {
-    struct settings settings = {0};
+    struct settings settings = {};
     int code = load("show --config", source, &settings);
     if (code == CLI_OK) {
         settings_print(&settings, stdout);
@@ -68,25 +68,25 @@ static int show(struct settings_source *source)
 const struct cli_option cli_config_options[] = {
     {"config", "FILE", CLI_FIELD(struct settings_source, file)},
     {"node", "NAME", CLI_FIELD(struct settings_source, node)},
-    {0},
+    {},
 };
 
 int cli_run_config(int argc, char **argv)
 {
     static const char *const SUBCOMMANDS[] = {"check", "show"};
-    struct settings_source given = {0};
-    struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, cli_config_options, &given, NULL, &arguments);
+    struct settings_source given = {};
+    struct cli_arguments arguments = {};
+    int code = cli_parse(argc, argv, cli_config_options, &given, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
-    struct settings_environment environment = {0};
+    struct settings_environment environment = {};
     struct settings_source source;
     settings_source_from_environment(&environment, &source);
     const char *subcommand = arguments.count > 0 ? arguments.values[0] : "";
     if (strcmp(subcommand, "show") == 0) {
-        source.file = given.file != NULL ? given.file : source.file;
-        source.node = given.node != NULL ? given.node : source.node;
+        source.file = given.file != nullptr ? given.file : source.file;
+        source.node = given.node != nullptr ? given.node : source.node;
         return cli_allow_arguments("config show", &arguments, 1,
                                    "pass the file with --config")
                    ? show(&source)
@@ -95,7 +95,7 @@ int cli_run_config(int argc, char **argv)
     if (strcmp(subcommand, "check") != 0) {
         return cli_reject_subcommand(argv[0], subcommand, SUBCOMMANDS, 2);
     }
-    if (arguments.count > 2 || given.file != NULL || given.node != NULL) {
+    if (arguments.count > 2 || given.file != nullptr || given.node != nullptr) {
         log_message(
             "consens config check: expected at most one file and no options, as in "
             "\"consens config check consens.cfg\"");

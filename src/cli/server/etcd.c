@@ -132,7 +132,7 @@ static void warn_of_package(const char *directory)
 static int serve(const struct settings_source *source)
 {
     struct settings settings;
-    struct error error = {0};
+    struct error error = {};
     settings_warn_of_unknown(source);
     as_etcd_report_sources(source->as_etcd);
     int code = settings_load(source, &settings, error.text, sizeof error.text);
@@ -158,9 +158,9 @@ int cli_run_etcd(int argc, char **argv)
 {
     (void)argc;
     static struct as_etcd_raw_settings raw;
-    struct settings_environment environment = {0};
+    struct settings_environment environment = {};
     struct settings_source source;
-    struct error error = {0};
+    struct error error = {};
     char join[ENVIRONMENT_TEXT_BYTES];
     log_detect_journal();
     settings_source_from_environment(&environment, &source);

@@ -46,7 +46,7 @@ parse_host(const char *argument, struct address *out_address, struct error *out_
 {
     const char *scheme_end = strstr(argument, "://");
     bool is_url =
-        scheme_end != NULL && text_starts_any_case(view_of_text(argument), "http");
+        scheme_end != nullptr && text_starts_any_case(view_of_text(argument), "http");
     const char *start = is_url ? scheme_end + 3 : argument;
     size_t all_bytes = strlen(start);
     int bytes = (int)(all_bytes - (all_bytes > 0 && start[all_bytes - 1] == '/'));
@@ -155,7 +155,7 @@ static void append_config(struct cs_buffer *out, const struct plan *plan)
             append_key(out, "etcd", "", &etcd);
         }
     }
-    if (plan->data != NULL) {
+    if (plan->data != nullptr) {
         text_format(out, "server\n    data = \"%s\"\n", plan->data);
     }
 }
@@ -262,7 +262,7 @@ const struct cli_option cli_init_options[] = {
     {"data", "DIR", CLI_FIELD(struct plan, data),
      "data directory of the nodes, such as /var/lib/consens.\n"
      "Default: ./consens-data"},
-    {"etcd", NULL, CLI_FIELD(struct plan, has_etcd),
+    {"etcd", nullptr, CLI_FIELD(struct plan, has_etcd),
      "also serve etcd's v3 API, on port 2379. Further nodes on\n"
      "the same host get 2479, 2579, and so on"},
     {"secret", "FILE", CLI_FIELD(struct plan, secret),
@@ -272,7 +272,7 @@ const struct cli_option cli_init_options[] = {
     {"bootstrap", "DIR", CLI_FIELD(struct plan, first_data),
      "if the secret is new, let the first node found the cluster\n"
      "once. DIR is that node's empty data directory"},
-    {0},
+    {},
 };
 
 static bool check_path(const char *key, const char *path, const char *label)
@@ -288,31 +288,31 @@ static bool check_path(const char *key, const char *path, const char *label)
 
 static int init_secret(const struct plan *plan, const char *variable, int host_count)
 {
-    const char *secret = plan->secret != NULL ? plan->secret : variable;
-    if (host_count > 0 || plan->data != NULL || plan->has_etcd || secret == NULL ||
+    const char *secret = plan->secret != nullptr ? plan->secret : variable;
+    if (host_count > 0 || plan->data != nullptr || plan->has_etcd || secret == nullptr ||
         secret[0] == '\0') {
         log_message("consens init: expected either hosts, with --data and --etcd, or "
                     "--secret FILE, with --ca and --bootstrap");
         return CLI_USAGE;
     }
     return check_path("cluster/secret", secret,
-                      plan->secret != NULL ? "--secret" : "CONSENS_SECRET")
+                      plan->secret != nullptr ? "--secret" : "CONSENS_SECRET")
                ? cli_init_secret(secret, plan->ca, plan->first_data)
                : CLI_USAGE;
 }
 
 int cli_run_init(int argc, char **argv)
 {
-    struct plan plan = {0};
-    struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, cli_init_options, &plan, NULL, &arguments);
+    struct plan plan = {};
+    struct cli_arguments arguments = {};
+    int code = cli_parse(argc, argv, cli_init_options, &plan, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
     char text[ENVIRONMENT_TEXT_BYTES];
     const char *variable = environment_read("CONSENS_SECRET", text);
-    if (plan.secret != NULL || plan.ca != NULL || plan.first_data != NULL ||
-        (variable != NULL && arguments.count == 0)) {
+    if (plan.secret != nullptr || plan.ca != nullptr || plan.first_data != nullptr ||
+        (variable != nullptr && arguments.count == 0)) {
         return init_secret(&plan, variable, arguments.count);
     }
     if (arguments.count == 0 || arguments.count > SETTINGS_NODES_MAX) {
@@ -322,7 +322,7 @@ int cli_run_init(int argc, char **argv)
             SETTINGS_NODES_MAX);
         return CLI_USAGE;
     }
-    if (plan.data != NULL && !check_path("server/data", plan.data, "--data")) {
+    if (plan.data != nullptr && !check_path("server/data", plan.data, "--data")) {
         return CLI_USAGE;
     }
     struct error error;
@@ -354,7 +354,7 @@ static bool load_secrets(const struct settings_source *given,
     if (settings_load(&source, &settings, out_error->text, sizeof out_error->text) != 0) {
         return false;
     }
-    if (settings_security(&settings) == SETTINGS_OPEN && file == NULL) {
+    if (settings_security(&settings) == SETTINGS_OPEN && file == nullptr) {
         return error_set(out_error,
                          "consens ca: pass the cluster's file with --config, or "
                          "its secret with --secret or CONSENS_SECRET");
@@ -374,16 +374,16 @@ const struct cli_option cli_ca_options[] = {
      "configuration file (or CONSENS_CONFIG)"},
     {"secret", "FILE", CLI_FIELD(struct settings_source, secret),
      "the cluster's secret (or CONSENS_SECRET)"},
-    {0},
+    {},
 };
 
 int cli_run_ca(int argc, char **argv)
 {
-    struct settings_environment environment = {0};
+    struct settings_environment environment = {};
     struct settings_source source;
     settings_source_from_environment(&environment, &source);
-    struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, cli_ca_options, &source, NULL, &arguments);
+    struct cli_arguments arguments = {};
+    int code = cli_parse(argc, argv, cli_ca_options, &source, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -396,7 +396,7 @@ int cli_run_ca(int argc, char **argv)
         log_message("%s", error.text);
         return CLI_USAGE;
     }
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     authority_append_file(&secrets, &text);
     console_print(&text);
     return CLI_OK;

@@ -80,19 +80,19 @@ static int provide_secret(const char *path,
 static int check_empty(const char *path)
 {
     DIR *directory = opendir(path);
-    if (directory == NULL) {
+    if (directory == nullptr) {
         return errno;
     }
-    const struct dirent *entry = NULL;
+    const struct dirent *entry = nullptr;
     do {
         errno = 0;
         // No other thread uses this DIR, so readdir() is safe.
         // cppcheck-suppress readdirCalled
         entry = readdir(directory); // NOLINT(concurrency-mt-unsafe)
-    } while (entry != NULL &&
+    } while (entry != nullptr &&
              (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
               strcmp(entry->d_name, "lost+found") == 0));
-    int error = entry != NULL ? ENOTEMPTY : errno;
+    int error = entry != nullptr ? ENOTEMPTY : errno;
     (void)closedir(directory);
     return error;
 }
@@ -138,7 +138,7 @@ static int leave_order(const char *directory, struct error *out_error)
 static bool
 write_ca(const char *path, const struct secrets *secrets, struct error *out_error)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     struct output output;
     authority_append_file(secrets, &text);
     bool is_written = output_open(&output, path, out_error) &&
@@ -158,8 +158,8 @@ write_ca(const char *path, const struct secrets *secrets, struct error *out_erro
 static int
 provide_ca(const char *path, const struct secrets *secrets, struct error *out_error)
 {
-    struct stat status = {0};
-    struct cs_buffer old = {0};
+    struct stat status = {};
+    struct cs_buffer old = {};
     struct secrets other;
     if (stat(path, &status) == 0 && !S_ISREG(status.st_mode)) {
         (void)error_set(out_error, "--ca: %s is not a regular file", path);
@@ -186,13 +186,13 @@ provide_ca(const char *path, const struct secrets *secrets, struct error *out_er
 int cli_init_secret(const char *secret, const char *ca, const char *first_data)
 {
     struct secrets secrets;
-    struct error error = {0};
+    struct error error = {};
     bool is_new = false;
     int code = provide_secret(secret, &secrets, &is_new, &error);
-    if (is_new && first_data != NULL) {
+    if (is_new && first_data != nullptr) {
         code = leave_order(first_data, &error);
     }
-    if (code == CLI_OK && ca != NULL) {
+    if (code == CLI_OK && ca != nullptr) {
         code = provide_ca(ca, &secrets, &error);
     }
     return code == CLI_OK ? code : console_fail("init", code, &error);

@@ -42,41 +42,41 @@ const struct cli_option cli_server_options[] = {
      "that each finds the others after the loss of its disk"},
     {.help =
          "  --join              the same, through the nodes in the file or in CLUSTER\n"},
-    {"replica", NULL, FIELD(source.is_replica),
+    {"replica", nullptr, FIELD(source.is_replica),
      "with --join: serve without a vote until promoted"},
-    {"adopt", NULL, FIELD(source.is_adopt),
+    {"adopt", nullptr, FIELD(source.is_adopt),
      "accept a copied data directory. Use it on all nodes at\n"
      "once, if most directories are copies. It has no further\n"
      "effect until the node has been started without it"},
-    {0},
+    {},
 };
 
 int cli_run_server(int argc, char **argv)
 {
-    struct settings_environment environment = {0};
-    struct given given = {0};
+    struct settings_environment environment = {};
+    struct given given = {};
     log_detect_journal();
     settings_source_from_environment(&environment, &given.source);
-    struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, cli_server_options, &given, NULL, &arguments);
+    struct cli_arguments arguments = {};
+    int code = cli_parse(argc, argv, cli_server_options, &given, nullptr, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
     struct settings_source source = given.source;
     bool joins = given.join.is_given;
     const char *url = given.join.value;
-    if (joins && url == NULL && arguments.count == 1 &&
-        strstr(arguments.values[0], "://") != NULL) {
+    if (joins && url == nullptr && arguments.count == 1 &&
+        strstr(arguments.values[0], "://") != nullptr) {
         url = arguments.values[--arguments.count]; // --join URL
     }
-    bool has_url = source.join != NULL && strchr(source.join, ':') != NULL;
-    source.join = url != NULL ? url : joins && !has_url ? "true" : source.join;
+    bool has_url = source.join != nullptr && strchr(source.join, ':') != nullptr;
+    source.join = url != nullptr ? url : joins && !has_url ? "true" : source.join;
     if (!cli_allow_arguments(argv[0], &arguments, 0, "see \"consens help server\"")) {
         return CLI_USAGE;
     }
     struct settings settings;
     settings_warn_of_unknown(&source);
-    struct error error = {0};
+    struct error error = {};
     code = settings_load(&source, &settings, error.text, sizeof error.text);
     if (code != 0) {
         log_message("%s", error.text);

@@ -17,7 +17,7 @@ struct column {
 
 struct table table_of(const char *heading)
 {
-    return (struct table){.heading = terminal_is(stdout) ? heading : NULL,
+    return (struct table){.heading = terminal_is(stdout) ? heading : nullptr,
                           .columns = terminal_size(stdout).ws_col};
 }
 
@@ -103,8 +103,8 @@ static void add_row(const struct table *table,
 
 void table_flush(struct table *table, struct cs_buffer *out)
 {
-    struct column columns[TABLE_COLUMNS_MAX] = {0};
-    struct cs_buffer page = {0};
+    struct column columns[TABLE_COLUMNS_MAX] = {};
+    struct cs_buffer page = {};
     const size_t count = read_heading(table->heading, columns, &page);
     page.bytes = table->has_begun ? 0 : page.bytes;
     buffer_append(&page, table->rows.data, table->rows.bytes);
@@ -121,8 +121,8 @@ void table_flush(struct table *table, struct cs_buffer *out)
 
 void table_print(struct table *table)
 {
-    struct cs_buffer lines = {0};
-    if (table->heading != NULL && table->rows.bytes > 0) {
+    struct cs_buffer lines = {};
+    if (table->heading != nullptr && table->rows.bytes > 0) {
         table_flush(table, &lines);
     }
     console_print(&lines);

@@ -48,7 +48,7 @@ bool terminal_has_color(FILE *stream)
 
 struct winsize terminal_size(FILE *stream)
 {
-    struct winsize size = {0};
+    struct winsize size = {};
     (void)ioctl(fileno(stream), TIOCGWINSZ, &size);
     size.ws_col = size.ws_col > 0 ? size.ws_col : DEFAULT_COLUMNS;
     size.ws_row = size.ws_row > 0 ? size.ws_row : DEFAULT_ROWS;
@@ -69,7 +69,7 @@ void terminal_paint(struct cs_buffer *out, enum tone tone, struct cs_view text)
 
 static void load_locale(void)
 {
-    utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL);
+    utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
 }
 
 /* Without a UTF-8 locale, each character counts as one column. */
@@ -80,7 +80,7 @@ static size_t character_width(struct cs_view character)
     locale_t before = uselocale(utf8); // NULL changes nothing
     wchar_t wide = L'?';
     // It has its own state. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    (void)mbrtowc(&wide, (const char *)character.data, character.bytes, &(mbstate_t){0});
+    (void)mbrtowc(&wide, (const char *)character.data, character.bytes, &(mbstate_t){});
     const int columns = wcwidth(wide);
     (void)uselocale(before);
     return columns < 0 ? 1 : (size_t)columns;
@@ -116,7 +116,7 @@ size_t terminal_width(struct cs_view text)
 
 struct cs_view terminal_fit(struct cs_view text, size_t columns)
 {
-    return view_of(text.data, measure(text, columns, &(size_t){0}));
+    return view_of(text.data, measure(text, columns, &(size_t){}));
 }
 
 /* ---- wrapping ---- */
@@ -138,7 +138,7 @@ static bool continues_command(const char *command, size_t space)
 static size_t word_bytes(const char *word)
 {
     size_t at = 0;
-    for (; strchr(" \n", word[at]) == NULL || continues_command(word, at); at++) {
+    for (; strchr(" \n", word[at]) == nullptr || continues_command(word, at); at++) {
         if (word[at] == '"' || word[at] == '`' || (word[at] == '\'' && at == 0)) {
             const size_t end =
                 at + 1 + strcspn(word + at + 1, (char[]){word[at], '\n', 0});
@@ -168,7 +168,7 @@ void terminal_say(FILE *stream, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    char *text = NULL;
+    char *text = nullptr;
     if (vasprintf(&text, format, arguments) < 0) {
         alloc_fail();
     }
@@ -180,7 +180,7 @@ void terminal_say(FILE *stream, const char *format, ...)
 
 static size_t wrap_message(char text[LOG_LINE_BYTES])
 {
-    const size_t bytes = edit_message != NULL ? edit_message(text) : strlen(text);
+    const size_t bytes = edit_message != nullptr ? edit_message(text) : strlen(text);
     if (terminal_is(stderr)) {
         masking_hide_secrets(text, bytes); // the log would miss a password on two lines
         terminal_wrap(text, terminal_size(stderr).ws_col);

@@ -94,14 +94,14 @@ static bool check_native(const struct settings_source *source,
         const char *ours;
         const char *theirs;
     } clashes[] = {
-        {settings->node_count > 0 || source->nodes != NULL,
+        {settings->node_count > 0 || source->nodes != nullptr,
          "CONSENS_NODES (cluster/node)",
          "initial-cluster, and CONSENS_HTTP and CONSENS_CLIENT for the native ports"},
-        {source->node != NULL, "CONSENS_NODE", "name"},
+        {source->node != nullptr, "CONSENS_NODE", "name"},
         {settings->data[0] != '\0' &&
              as_etcd_text(source->as_etcd, "data-dir")[0] == '\0',
          "CONSENS_DATA (server/data)", "data-dir"},
-        {settings->is_join || settings->join_url[0] != '\0' || source->join != NULL,
+        {settings->is_join || settings->join_url[0] != '\0' || source->join != nullptr,
          "CONSENS_JOIN (server/join)", "initial-cluster-state=existing"},
         {settings->is_replica, "CONSENS_REPLICA", "etcdctl member add --learner"},
         {settings->tls_certificate[0] != '\0',
@@ -170,7 +170,7 @@ static bool take_secret(const struct as_etcd_raw_settings *raw,
         (void)snprintf(path, sizeof path, "%s/consens.secret", etcd->directory);
     } else {
         (void)snprintf(path, sizeof path, "%.*sconsens.secret",
-                       slash != NULL ? (int)(slash - key) + 1 : 0, key);
+                       slash != nullptr ? (int)(slash - key) + 1 : 0, key);
     }
     return copy_fitting(raw, "peer-key-file", path, etcd->default_secret, out_error);
 }
@@ -214,8 +214,8 @@ static bool check_tls(const struct as_etcd_raw_settings *raw,
                            : tls->crl[0] != '\0' ? "client-crl-file"
                            : tls->allowed_hosts[0] != '\0'
                                ? "client-cert-allowed-hostname"
-                               : NULL;
-    return checking == NULL || settings->tls_client_ca[0] != '\0' ||
+                               : nullptr;
+    return checking == nullptr || settings->tls_client_ca[0] != '\0' ||
            error_set(out_error, "%s needs trusted-ca-file; set it to the clients' CA",
                      as_etcd_label(raw, checking).text);
 }
@@ -341,7 +341,7 @@ static int64_t find_login_ttl_s(const struct as_etcd_raw_settings *raw)
     const char *option = strstr(as_etcd_text(raw, "auth-token"), ",ttl=");
     char text[TEXT_SHOWN_BYTES] = "";
     int64_t ns = 0;
-    if (option != NULL) {
+    if (option != nullptr) {
         option += strlen(",ttl=");
         (void)snprintf(text, sizeof text, "%.*s", (int)strcspn(option, ","), option);
     }
@@ -394,7 +394,7 @@ static void take_retention(const struct as_etcd_raw_settings *raw,
                  "event=setting_ignored name=auto-compaction-mode meaning=\"expected "
                  "periodic or revision; the node uses periodic\"");
     }
-    char *unit = NULL;
+    char *unit = nullptr;
     int64_t number = strtoll(text, &unit, 10);
     if ((*unit != '\0' && !as_etcd_parse_duration(text, &number)) || number < 0) {
         log_line(

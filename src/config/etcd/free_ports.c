@@ -27,7 +27,7 @@ static bool replace(struct as_etcd_raw_settings *raw,
 {
     bool listens = text_begins(name, "listen-");
     bool has_changed = false;
-    struct cs_buffer list = {0};
+    struct cs_buffer list = {};
     struct cs_view rest = view_of_text(as_etcd_text(raw, name));
     struct cs_view item;
     for (uint32_t i = 0; as_etcd_take_item(&rest, &item); i++) {

@@ -25,7 +25,7 @@ static struct settings_node *find_node(struct list *list, const char *name)
             return &list->nodes[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool
@@ -53,9 +53,9 @@ add_entry(struct cs_view entry, bool is_join, struct list *list, struct error *o
 {
     char shown[TEXT_SHOWN_BYTES];
     text_show(entry, shown);
-    struct cs_view name = {0};
+    struct cs_view name = {};
     struct as_etcd_url url;
-    if (memchr(entry.data, '=', entry.bytes) == NULL) {
+    if (memchr(entry.data, '=', entry.bytes) == nullptr) {
         return error_set(out_error, "\"%s\" is invalid: expected NAME=URL", shown);
     }
     (void)text_take_part(&entry, '=', &name);
@@ -68,7 +68,7 @@ add_entry(struct cs_view entry, bool is_join, struct list *list, struct error *o
         is_join) { // etcdctl prints this for a member that never started
         return true;
     }
-    struct settings_node node = {0};
+    struct settings_node node = {};
     (void)snprintf(node.name, sizeof node.name, "%.*s", (int)name.bytes,
                    (const char *)name.data);
     if (name.bytes >= sizeof node.name || !name_is_of_node(node.name)) {
@@ -77,7 +77,7 @@ add_entry(struct cs_view entry, bool is_join, struct list *list, struct error *o
     }
     address_format("tcp://", &url.address, node.peer, sizeof node.peer);
     memcpy(node.peer_advertise, node.peer, sizeof node.peer);
-    return find_node(list, node.name) != NULL || add_node(list, &node, out_error);
+    return find_node(list, node.name) != nullptr || add_node(list, &node, out_error);
 }
 
 /* True if peer traffic is encrypted: with a secret, or without authentication for peer-auto-tls. */
@@ -91,7 +91,7 @@ bool as_etcd_set_members(struct settings *settings,
                          struct error *out_error)
 {
     const struct settings_node own = settings->nodes[settings->node_index];
-    struct list list = {0};
+    struct list list = {};
     struct cs_view rest = view_of_text(text);
     struct cs_view entry;
     while (as_etcd_take_item(&rest, &entry)) {
@@ -104,7 +104,7 @@ bool as_etcd_set_members(struct settings *settings,
     if (list.count == 0) {
         return error_set(out_error, "it is empty; list the members as NAME=URL,NAME=URL");
     }
-    if (listed == NULL) {
+    if (listed == nullptr) {
         (void)error_set(out_error,
                         "no member is called %s; set name to one of:", own.name);
         for (uint32_t i = 0; i < list.count; i++) {
@@ -199,7 +199,7 @@ bool as_etcd_check_secret(struct settings *settings,
         errno != ENOENT) {
         return true;
     }
-    struct error command = {0};
+    struct error command = {};
     shell_command_add_command(&command);
     error_add(&command, " init --secret ");
     shell_command_add_path(&command, etcd->peer_secret);

@@ -25,16 +25,16 @@ static const double NUMBER_MAX = 9e18; // below INT64_MAX
 
 static bool is_one_of(const char *text, const char *const *words)
 {
-    while (*words != NULL && strcmp(text, *words) != 0) {
+    while (*words != nullptr && strcmp(text, *words) != 0) {
         words++;
     }
-    return *words != NULL;
+    return *words != nullptr;
 }
 
 static bool parse_bool(const char *text, int64_t *out_value)
 {
-    static const char *const YES[] = {"1", "t", "T", "true", "True", "TRUE", NULL};
-    static const char *const NO[] = {"0", "f", "F", "false", "False", "FALSE", NULL};
+    static const char *const YES[] = {"1", "t", "T", "true", "True", "TRUE", nullptr};
+    static const char *const NO[] = {"0", "f", "F", "false", "False", "FALSE", nullptr};
     *out_value = is_one_of(text, YES);
     return *out_value != 0 || is_one_of(text, NO);
 }
@@ -52,7 +52,7 @@ static bool parse_number(const char *text, int64_t *out_value)
     if (*text != '\0' || strspn(plain + strspn(plain, "+-"), DIGITS) == 0) {
         return false;
     }
-    char *end = NULL;
+    char *end = nullptr;
     *out_value = strtoll(plain, &end, 0); // it saturates, and etcd has unsigned settings
     if (*end == '\0') {
         return true;
@@ -91,18 +91,18 @@ static const char *parse_typed(enum as_etcd_type type,
                                int64_t *out_value)
 {
     if (type == AS_ETCD_BOOL) {
-        return parse_bool(text, out_value) ? NULL : "true or false";
+        return parse_bool(text, out_value) ? nullptr : "true or false";
     }
     if (type == AS_ETCD_DURATION) {
         bool is_good = as_etcd_parse_duration(text, out_value) ||
                        (origin == AS_ETCD_FILE && parse_number(text, out_value)); // in ns
-        return is_good ? NULL : "a duration such as 500ms, 5s or 1h30m";
+        return is_good ? nullptr : "a duration such as 500ms, 5s or 1h30m";
     }
     if (type == AS_ETCD_NUMBER) {
-        return parse_number(text, out_value) ? NULL : "a number";
+        return parse_number(text, out_value) ? nullptr : "a number";
     }
     if (parse_number(text, out_value) || parse_with_unit(type, text, out_value)) {
-        return NULL;
+        return nullptr;
     }
     return type == AS_ETCD_BYTES ? "a number, or a size such as 2Gi"
                                  : "a number, or a duration such as 5s";
@@ -119,7 +119,7 @@ bool as_etcd_give(struct as_etcd_raw_settings *raw,
     if (row->type != AS_ETCD_TEXT && row->type != AS_ETCD_ANY) {
         int64_t value = 0;
         const char *expected = parse_typed(row->type, origin, text, &value);
-        if (expected != NULL) {
+        if (expected != nullptr) {
             char shown[TEXT_SHOWN_BYTES];
             text_show(view_of_text(text), shown);
             return error_set(out_error, "\"%s\" is invalid: expected %s", shown,
@@ -143,7 +143,7 @@ bool as_etcd_give(struct as_etcd_raw_settings *raw,
 static size_t index_of(const char *name)
 {
     const struct as_etcd_row *row = as_etcd_find_row(name);
-    CHECK(row != NULL);
+    CHECK(row != nullptr);
     return as_etcd_row_index(row);
 }
 
@@ -162,7 +162,7 @@ bool as_etcd_is_true(const struct as_etcd_raw_settings *raw, const char *name)
 
 int64_t as_etcd_number(const struct as_etcd_raw_settings *raw, const char *name)
 {
-    return strtoll(as_etcd_text(raw, name), NULL, 10);
+    return strtoll(as_etcd_text(raw, name), nullptr, 10);
 }
 
 struct as_etcd_label as_etcd_label(const struct as_etcd_raw_settings *raw,
@@ -196,7 +196,7 @@ void as_etcd_note_unknown(struct as_etcd_raw_settings *raw,
     char shown[TEXT_SHOWN_BYTES];
     text_show(view_of_text(name), shown);
     const struct as_etcd_row *meant = as_etcd_suggest_row(as_flag);
-    if (meant != NULL && as_etcd_row_protects(meant)) {
+    if (meant != nullptr && as_etcd_row_protects(meant)) {
         as_etcd_list_add(&raw->misspelt, shown);
         error_add(&raw->misspelt, " (%s?)", meant->name);
     } else {
@@ -228,13 +228,13 @@ static bool refuse_flag(const char *name, struct error *out_error)
     text_show(view_of_text(name), shown);
     const struct as_etcd_row *meant = as_etcd_suggest_row(name);
     (void)error_set(out_error, "unknown flag --%s; ", shown);
-    for (const struct log_term *at = AS_ETCD_GLOSSARY; at->term != NULL; at++) {
+    for (const struct log_term *at = AS_ETCD_GLOSSARY; at->term != nullptr; at++) {
         if (strncmp(at->term, "--", 2) == 0 && strcmp(at->term + 2, name) == 0) {
             error_add(out_error, "use %s", at->meaning);
             return false;
         }
     }
-    if (meant != NULL) {
+    if (meant != nullptr) {
         error_add(out_error, "did you mean --%s?", meant->name);
     } else {
         error_add(out_error, "see --help");
@@ -259,25 +259,25 @@ static bool
 read_flags(char *const *at, struct as_etcd_raw_settings *raw, struct error *out_error)
 {
     bool follows_bool = false;
-    for (; *at != NULL && strcmp(*at, "--") != 0 && !raw->wants_help; at++) {
+    for (; *at != nullptr && strcmp(*at, "--") != 0 && !raw->wants_help; at++) {
 
         if ((*at)[0] != '-' || (*at)[1] == '\0') {
             return refuse_argument(*at, follows_bool, out_error);
         }
         const char *start = *at + ((*at)[1] == '-' ? 2 : 1);
         const char *equals = strchr(start, '=');
-        const char *value = equals != NULL ? equals + 1 : "true";
+        const char *value = equals != nullptr ? equals + 1 : "true";
         char name[NAMES_BYTES_MAX];
         (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(start, "="), start);
         if (take_request(name, value, raw)) {
             continue;
         }
         const struct as_etcd_row *row = as_etcd_find_row(name);
-        if (row == NULL) {
+        if (row == nullptr) {
             return refuse_flag(name, out_error);
         }
         follows_bool = row->type == AS_ETCD_BOOL || row->type == AS_ETCD_ANY;
-        if (equals == NULL && !follows_bool && (value = *++at) == NULL) {
+        if (equals == nullptr && !follows_bool && (value = *++at) == nullptr) {
             return error_set(out_error, "--%s needs a value", name);
         }
         struct error why;
@@ -286,7 +286,7 @@ read_flags(char *const *at, struct as_etcd_raw_settings *raw, struct error *out_
         }
     }
     // Nothing may follow "--".
-    return raw->wants_help || *at == NULL || at[1] == NULL ||
+    return raw->wants_help || *at == nullptr || at[1] == nullptr ||
            refuse_argument(at[1], false, out_error);
 }
 
@@ -313,22 +313,22 @@ static bool read_variable(const char *entry, struct variable *out)
     for (char *at = out->as_flag; *at != '\0'; at++) {
         *at = (char)(*at == '_' ? '-' : tolower((unsigned char)*at));
     }
-    bool is_exact = strpbrk(out->name, "abcdefghijklmnopqrstuvwxyz-") == NULL;
-    out->row = is_exact ? as_etcd_find_row(out->as_flag) : NULL;
-    return out->row != NULL || !variables_is_of_service(out->name, out->value);
+    bool is_exact = strpbrk(out->name, "abcdefghijklmnopqrstuvwxyz-") == nullptr;
+    out->row = is_exact ? as_etcd_find_row(out->as_flag) : nullptr;
+    return out->row != nullptr || !variables_is_of_service(out->name, out->value);
 }
 
 static bool
 read_variables(char *const *at, struct as_etcd_raw_settings *raw, struct error *out_error)
 {
-    for (; *at != NULL; at++) {
+    for (; *at != nullptr; at++) {
         struct variable variable;
         struct error why;
         if (!read_variable(*at, &variable)) {
             continue;
         }
         const struct as_etcd_row *row = variable.row;
-        if (row == NULL) {
+        if (row == nullptr) {
             as_etcd_note_unknown(raw, variable.name, variable.as_flag);
         } else if (raw->values[as_etcd_row_index(row)].origin == AS_ETCD_FLAG) {
             as_etcd_list_add(&raw->shadowed, variable.name);
@@ -345,7 +345,7 @@ read_variables(char *const *at, struct as_etcd_raw_settings *raw, struct error *
  */
 static void note_passwords(char *const *at, struct as_etcd_raw_settings *raw)
 {
-    for (; *at != NULL; at++) {
+    for (; *at != nullptr; at++) {
         struct variable variable;
         if (read_variable(*at, &variable) &&
             (strcmp(variable.name, "ETCD_ROOT_PASSWORD") == 0 ||
@@ -362,7 +362,7 @@ static const char *find_file(char *const *variables,
 {
     static const char ENTRY[] = "ETCD_CONFIG_FILE=";
     const char *path = as_etcd_text(raw, "config-file");
-    for (char *const *at = variables; path[0] == '\0' && *at != NULL; at++) {
+    for (char *const *at = variables; path[0] == '\0' && *at != nullptr; at++) {
         path = text_begins(*at, ENTRY) ? *at + strlen(ENTRY) : path;
     }
     return path;
@@ -379,10 +379,10 @@ static void drop_others(char *const *variables, struct as_etcd_raw_settings *raw
         }
         raw->values[i].origin = AS_ETCD_UNSET;
     }
-    for (char *const *at = variables; *at != NULL; at++) {
+    for (char *const *at = variables; *at != nullptr; at++) {
         struct variable variable;
         if (read_variable(*at, &variable) && variable.row != file) {
-            as_etcd_list_add(variable.row != NULL ? &raw->dropped : &raw->unknown,
+            as_etcd_list_add(variable.row != nullptr ? &raw->dropped : &raw->unknown,
                              variable.name);
         }
     }
@@ -392,13 +392,13 @@ static bool
 read_file(const char *path, struct as_etcd_raw_settings *raw, struct error *out_error)
 {
     FILE *file = fopen(path, "re");
-    if (file == NULL) {
+    if (file == nullptr) {
         return error_set(out_error, "cannot open the config-file %.1000s: %s", path,
                          files_strerror(errno).text);
     }
     char *text = alloc_bytes(AS_ETCD_FILE_BYTES + 1);
     size_t bytes = fread(text, 1, AS_ETCD_FILE_BYTES + 1, file);
-    struct error why = {0};
+    struct error why = {};
     bool is_good = false;
     if (ferror(file)) {
         (void)error_set(&why, " cannot be read: %s", files_strerror(errno).text);

@@ -17,7 +17,8 @@ static bool is_harmless(const struct as_etcd_raw_settings *raw,
                         const struct as_etcd_row *row)
 {
     const char *text = as_etcd_text(raw, row->name);
-    return text[0] == '\0' || (row->harmless != NULL && strcmp(text, row->harmless) == 0);
+    return text[0] == '\0' ||
+           (row->harmless != nullptr && strcmp(text, row->harmless) == 0);
 }
 
 /* ---- refusals ---- */
@@ -77,8 +78,8 @@ static void report(enum log_level level,
 static void report_rows(const struct as_etcd_raw_settings *raw,
                         const struct as_etcd *etcd)
 {
-    struct error ignored = {0};
-    struct error peer_tls = {0};
+    struct error ignored = {};
+    struct error peer_tls = {};
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
         const struct as_etcd_row *row = as_etcd_row(i);
         if (is_harmless(raw, row) || row->treatment == AS_ETCD_HONORED ||
@@ -128,7 +129,7 @@ static void report_tls(const struct as_etcd_raw_settings *raw,
                                         "client-crl-file", "client-cert-allowed-hostname",
                                         "cipher-suites",   "tls-min-version",
                                         "tls-max-version", "auto-tls"};
-    struct error names = {0};
+    struct error names = {};
     for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
         if (settings->tls_certificate[0] == '\0' && is_given(raw, NAMES[i])) {
             as_etcd_list_add(&names, NAMES[i]);

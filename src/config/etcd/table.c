@@ -28,10 +28,10 @@ static const char NO_PROXY[] =
     "Remove it. Give clients the URLs of all members, or run etcd's own grpc-proxy";
 
 // clang-format off
-#define HONORED(name, type)  {name, AS_ETCD_##type, AS_ETCD_HONORED, NULL, NULL}
-#define PROTECTS(name, type) {name, AS_ETCD_##type, AS_ETCD_PROTECTS, NULL, NULL}
-#define PEER_TLS(name, type) {name, AS_ETCD_##type, AS_ETCD_PEER_TLS, NULL, NULL}
-#define IGNORED(name, type)  {name, AS_ETCD_##type, AS_ETCD_IGNORED, NULL, NULL}
+#define HONORED(name, type)  {name, AS_ETCD_##type, AS_ETCD_HONORED, nullptr, nullptr}
+#define PROTECTS(name, type) {name, AS_ETCD_##type, AS_ETCD_PROTECTS, nullptr, nullptr}
+#define PEER_TLS(name, type) {name, AS_ETCD_##type, AS_ETCD_PEER_TLS, nullptr, nullptr}
+#define IGNORED(name, type)  {name, AS_ETCD_##type, AS_ETCD_IGNORED, nullptr, nullptr}
 
 static const struct as_etcd_row ROWS[] = {
     HONORED("name", TEXT),
@@ -85,18 +85,18 @@ static const struct as_etcd_row ROWS[] = {
     {"unsafe-no-fsync", AS_ETCD_BOOL, AS_ETCD_WARNED, "false", SYNCS},
     {"strict-reconfig-check", AS_ETCD_BOOL, AS_ETCD_WARNED, "true", QUORUM},
     {"enable-v2", AS_ETCD_BOOL, AS_ETCD_WARNED, "false", NO_V2},
-    {"enable-v2v3", AS_ETCD_TEXT, AS_ETCD_WARNED, NULL, NO_V2},
+    {"enable-v2v3", AS_ETCD_TEXT, AS_ETCD_WARNED, nullptr, NO_V2},
     {"enable-grpc-gateway", AS_ETCD_BOOL, AS_ETCD_WARNED, "true", GATEWAY},
 
-    {"peer-crl-file", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
-    {"peer-cert-allowed-cn", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
-    {"peer-cert-allowed-hostname", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
-    {"client-cert-allowed-cn", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, ACCOUNTS},
+    {"peer-crl-file", AS_ETCD_TEXT, AS_ETCD_REFUSED, nullptr, PEER_SECRET},
+    {"peer-cert-allowed-cn", AS_ETCD_TEXT, AS_ETCD_REFUSED, nullptr, PEER_SECRET},
+    {"peer-cert-allowed-hostname", AS_ETCD_TEXT, AS_ETCD_REFUSED, nullptr, PEER_SECRET},
+    {"client-cert-allowed-cn", AS_ETCD_TEXT, AS_ETCD_REFUSED, nullptr, ACCOUNTS},
     {"host-whitelist", AS_ETCD_TEXT, AS_ETCD_REFUSED, "*", HOSTS},
-    {"discovery", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
-    {"discovery-srv", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
-    {"discovery-token", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
-    {"discovery-endpoints", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
+    {"discovery", AS_ETCD_TEXT, AS_ETCD_REFUSED, nullptr, LIST_MEMBERS},
+    {"discovery-srv", AS_ETCD_TEXT, AS_ETCD_REFUSED, nullptr, LIST_MEMBERS},
+    {"discovery-token", AS_ETCD_TEXT, AS_ETCD_REFUSED, nullptr, LIST_MEMBERS},
+    {"discovery-endpoints", AS_ETCD_TEXT, AS_ETCD_REFUSED, nullptr, LIST_MEMBERS},
     {"proxy", AS_ETCD_TEXT, AS_ETCD_REFUSED, "off", NO_PROXY},
 
     IGNORED("backend-batch-interval", DURATION),
@@ -214,7 +214,7 @@ const struct log_term AS_ETCD_GLOSSARY[] = {
     {"consens snapshot restore", "consens snapshot restore --data-dir DIR"},
     {"consens member rm", "etcdctl member remove"},
     {"consens member ls", "etcdctl member list"},
-    {0},
+    {},
 };
 
 enum { ROW_COUNT = sizeof ROWS / sizeof ROWS[0] };
@@ -250,7 +250,7 @@ const struct as_etcd_row *as_etcd_find_row(const char *name)
             return &ROWS[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct as_etcd_row *as_etcd_suggest_row(const char *name)
@@ -260,7 +260,7 @@ const struct as_etcd_row *as_etcd_suggest_row(const char *name)
         names[i] = ROWS[i].name;
     }
     const char *nearest = name_find_nearest(without_prefix(name), names, ROW_COUNT);
-    return nearest != NULL ? as_etcd_find_row(nearest) : NULL;
+    return nearest != nullptr ? as_etcd_find_row(nearest) : nullptr;
 }
 
 bool as_etcd_row_protects(const struct as_etcd_row *row)

@@ -22,7 +22,7 @@ bool as_etcd_take_item(struct cs_view *rest, struct cs_view *out_item)
 
 static bool parse_path(const char *path, struct as_etcd_url *url, struct error *out_error)
 {
-    size_t bytes_max = sizeof((struct sockaddr_un){0}).sun_path - 1;
+    size_t bytes_max = sizeof((struct sockaddr_un){}).sun_path - 1;
     if (path[0] == '\0' || strlen(path) > bytes_max) {
         return error_set(out_error, "the path of a socket has 1 to %zu characters",
                          bytes_max);
@@ -34,13 +34,13 @@ static bool parse_path(const char *path, struct as_etcd_url *url, struct error *
 static bool parse_host(char *host, struct as_etcd_url *url, struct error *out_error)
 {
     char *slash = strchr(host, '/');
-    if (slash != NULL && slash[1] != '\0') {
+    if (slash != nullptr && slash[1] != '\0') {
         return error_set(out_error, "it has a path, or a comma is missing");
     }
-    if (slash != NULL) {
+    if (slash != nullptr) {
         *slash = '\0';
     }
-    if (host[0] == ':' && strchr(host + 1, ':') == NULL) { // all addresses
+    if (host[0] == ':' && strchr(host + 1, ':') == nullptr) { // all addresses
         url->address = address_of_ipv4(INADDR_ANY, 0);
         return port_parse(host + 1, &url->address.port, out_error);
     }

@@ -91,7 +91,7 @@ static bool append_scalar(const yaml_node_t *node, struct cs_buffer *out)
         return true;
     }
     if (node->type != YAML_SCALAR_NODE || out->bytes > AS_ETCD_VALUES_BYTES ||
-        memchr(node->data.scalar.value, '\0', node->data.scalar.length) != NULL) {
+        memchr(node->data.scalar.value, '\0', node->data.scalar.length) != nullptr) {
         return false;
     }
     text_append(out, out->bytes > 0 ? "," : "");
@@ -128,8 +128,8 @@ static bool read_value(struct reading *reading,
                        const struct as_etcd_row *row,
                        const yaml_node_t *node)
 {
-    struct cs_buffer text = {0};
-    struct error why = {0};
+    struct cs_buffer text = {};
+    struct error why = {};
     bool is_good = append_value(reading, row, node, &text) ||
                    error_set(&why, "expected a value, or a short list of values");
     if (is_good && text.bytes == 0) {
@@ -169,7 +169,7 @@ static const struct as_etcd_row *find_row(const struct section *section, const c
     bool is_misplaced = section == &TOP
                             ? is_tls_key(key + (is_peer ? strlen(PEER->prefix) : 0))
                             : section == CLIENT && !is_allowed && !is_tls_key(key);
-    return is_misplaced ? NULL : as_etcd_find_row(flag);
+    return is_misplaced ? nullptr : as_etcd_find_row(flag);
 }
 
 static void
@@ -183,9 +183,9 @@ note_unknown(struct reading *reading, const struct section *section, const char 
     if (section == CLIENT || section == PEER) {
         as_etcd_list_add(list, section->key);
         error_add(list, "/%s", shown);
-    } else if (meant != NULL || as_etcd_find_row(key) != NULL) {
+    } else if (meant != nullptr || as_etcd_find_row(key) != nullptr) {
         as_etcd_list_add(list, shown);
-        error_add(list, " (%s?)", meant != NULL ? meant : "outside its section");
+        error_add(list, " (%s?)", meant != nullptr ? meant : "outside its section");
     } else {
         as_etcd_note_unknown(reading->raw, key, key);
     }
@@ -219,7 +219,7 @@ static bool read_pair(struct reading *reading,
         }
     }
     const struct as_etcd_row *row = find_row(section, key);
-    if (row != NULL) {
+    if (row != nullptr) {
         return read_value(reading, key, row, value);
     }
     if (!is_null(value)) {
@@ -298,7 +298,7 @@ refuse_syntax(const yaml_parser_t *parser, struct cs_view text, struct error *ou
         line += text.data[i] == '\n' ? 1 : 0;
     }
     return error_set(out_error, "%zu: this is not YAML: %s%s", line,
-                     parser->problem != NULL ? parser->problem : "out of memory",
+                     parser->problem != nullptr ? parser->problem : "out of memory",
                      is_encoding ? "; save the file as UTF-8"
                                  : "; check quotes, and indent with spaces");
 }
@@ -316,13 +316,13 @@ static const char *count_event(const yaml_event_t *event, struct shape *shape)
     if (event->type == YAML_DOCUMENT_START_EVENT) {
         shape->documents++;
     } else if (event->type == YAML_SCALAR_EVENT) {
-        shape->anchors += event->data.scalar.anchor != NULL;
+        shape->anchors += event->data.scalar.anchor != nullptr;
         has_content = event->data.scalar.length > 0;
     } else if (event->type == YAML_SEQUENCE_START_EVENT) {
-        shape->anchors += event->data.sequence_start.anchor != NULL;
+        shape->anchors += event->data.sequence_start.anchor != nullptr;
         shape->depth++;
     } else if (event->type == YAML_MAPPING_START_EVENT) {
-        shape->anchors += event->data.mapping_start.anchor != NULL;
+        shape->anchors += event->data.mapping_start.anchor != nullptr;
         shape->depth++;
     } else if (event->type == YAML_SEQUENCE_END_EVENT ||
                event->type == YAML_MAPPING_END_EVENT) {
@@ -333,13 +333,13 @@ static const char *count_event(const yaml_event_t *event, struct shape *shape)
     }
     return shape->depth > DEPTH_MAX       ? "the values are nested too deeply"
            : shape->anchors > ANCHORS_MAX ? "the file has too many anchors"
-                                          : NULL;
+                                          : nullptr;
 }
 
 static bool check_shape(struct cs_view text, struct error *out_error)
 {
     yaml_parser_t parser;
-    struct shape shape = {0};
+    struct shape shape = {};
     open_parser(&parser, text);
     bool is_good = true;
     for (bool is_over = false; is_good && !is_over;) {
@@ -349,7 +349,7 @@ static bool check_shape(struct cs_view text, struct error *out_error)
             break;
         }
         const char *problem = count_event(&event, &shape);
-        is_good = problem == NULL ||
+        is_good = problem == nullptr ||
                   error_set(out_error, "%zu: %s", event.start_mark.line + 1, problem);
         is_over = event.type == YAML_STREAM_END_EVENT;
         yaml_event_delete(&event);
@@ -372,7 +372,7 @@ bool as_etcd_read_yaml(struct cs_view text,
                    refuse_syntax(&parser, text, out_error);
     if (is_good) {
         const yaml_node_t *root = yaml_document_get_root_node(&reading.document);
-        is_good = root == NULL || read_mapping(&reading, &TOP, root, 0);
+        is_good = root == nullptr || read_mapping(&reading, &TOP, root, 0);
         yaml_document_delete(&reading.document);
     }
     yaml_parser_delete(&parser);

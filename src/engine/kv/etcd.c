@@ -8,7 +8,7 @@ static bool is_admin(const struct kv *kv, uint64_t id)
 {
     const struct user *user = users_find_id(&kv->users, id);
     // While auth is off, the command of a deleted account is like that of anybody.
-    return id == 0 || (user != NULL ? user->is_admin : !kv->accounts.is_enabled);
+    return id == 0 || (user != nullptr ? user->is_admin : !kv->accounts.is_enabled);
 }
 
 /* Accounts share all leases but those of tokens. While auth is off, they are like anybody. */
@@ -39,8 +39,8 @@ static enum kv_reason find_for_account(const struct kv *kv,
 static bool may_share(const struct kv *kv, uint64_t id, const struct lease *lease)
 {
     const struct user *user = users_find_id(&kv->users, id);
-    struct cs_view prefix = {0};
-    return lease->terms.user == KV_LEASE_SHARED && user != NULL &&
+    struct cs_view prefix = {};
+    return lease->terms.user == KV_LEASE_SHARED && user != nullptr &&
            (!lease_find_prefix(lease, &prefix) || user_is_granted(user, prefix, true));
 }
 
@@ -48,7 +48,7 @@ static bool may_share(const struct kv *kv, uint64_t id, const struct lease *leas
 static bool is_beyond_rights(const struct kv *kv, uint64_t id, const struct lease *lease)
 {
     const struct user *user = users_find_id(&kv->users, id);
-    return user != NULL && user_may_have_lost_rights(user) &&
+    return user != nullptr && user_may_have_lost_rights(user) &&
            !token_covers_lease(user, lease);
 }
 
@@ -56,11 +56,11 @@ enum kv_reason
 kv_find_lease(const struct kv *kv, uint64_t user, uint64_t id, struct kv_lease *out_lease)
 {
     const struct lease *lease = leases_find(&kv->items.leases, id);
-    if (lease == NULL) {
+    if (lease == nullptr) {
         return REASON_LEASE_MISSING;
     }
     const struct account *account = kv_account_by_id(kv, user);
-    if (account != NULL) {
+    if (account != nullptr) {
         return find_for_account(kv, account, lease, PERMISSION_WRITE, out_lease);
     }
     if (lease->terms.user != user && !is_admin(kv, user) && !may_share(kv, user, lease)) {
@@ -81,7 +81,7 @@ enum kv_reason kv_look_at_lease(const struct kv *kv,
 {
     const struct lease *lease = leases_find(&kv->items.leases, id);
     const struct account *account = kv_account_by_id(kv, user);
-    if (lease == NULL || account == NULL) {
+    if (lease == nullptr || account == nullptr) {
         return kv_find_lease(kv, user, id, out_lease);
     }
     if (shows_keys) {
@@ -94,10 +94,11 @@ enum kv_reason kv_look_at_lease(const struct kv *kv,
 uint64_t kv_lease_after(const struct kv *kv, uint64_t user, uint64_t id)
 {
     const struct leases *leases = &kv->items.leases;
-    const struct lease *lease = is_admin(kv, user) || kv_account_by_id(kv, user) != NULL
-                                    ? leases_find_after(leases, id)
-                                    : leases_find_own_after(leases, user, id);
-    return lease != NULL ? lease->terms.id : 0;
+    const struct lease *lease =
+        is_admin(kv, user) || kv_account_by_id(kv, user) != nullptr
+            ? leases_find_after(leases, id)
+            : leases_find_own_after(leases, user, id);
+    return lease != nullptr ? lease->terms.id : 0;
 }
 
 void kv_walk_lease(const struct kv *kv,
@@ -107,8 +108,8 @@ void kv_walk_lease(const struct kv *kv,
                    void *context)
 {
     const struct lease *lease = leases_find(&kv->items.leases, id);
-    struct item *item = lease != NULL ? lease_find_key_after(lease, after) : NULL;
-    for (; item != NULL; item = lease_next_key(item)) {
+    struct item *item = lease != nullptr ? lease_find_key_after(lease, after) : nullptr;
+    for (; item != nullptr; item = lease_next_key(item)) {
         const struct kv_item view = item_view(item);
         if (!item_is_marked(item) && !visit(context, &view)) {
             return;

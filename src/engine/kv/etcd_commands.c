@@ -44,7 +44,7 @@ void kv_etcd_expire(struct kv *kv, uint64_t time_ms, uint64_t revision, uint64_t
     uint64_t keys = 0;
     for (uint32_t i = 0; i < EXPIRED_LEASES_MAX && keys < keys_max; i++) {
         struct lease *lease = leases_first_due(&kv->items.leases);
-        if (lease == NULL || lease->terms.deadline_ms > time_ms) {
+        if (lease == nullptr || lease->terms.deadline_ms > time_ms) {
             return;
         }
         keys += end_lease(kv, lease, revision);
@@ -73,7 +73,7 @@ static void grant_lease(struct kv *kv,
         .author = kv->author};
     if (terms.id == 0 || terms.ttl_ms < 1 || terms.ttl_ms > LIMIT_LEASE_MS) {
         refuse(REASON_LEASE_TERMS, out_response);
-    } else if (leases_find(&kv->items.leases, terms.id) != NULL) {
+    } else if (leases_find(&kv->items.leases, terms.id) != nullptr) {
         refuse(REASON_LEASE_EXISTS, out_response);
     } else {
         // A save that is running began without it.
@@ -92,7 +92,7 @@ find_lease(struct kv *kv, const struct command *command, struct response *out_re
     enum kv_reason cause = kv_find_lease(kv, command->user, command->op.lease, &terms);
     if (cause != REASON_NONE) {
         refuse(cause, out_response);
-        return NULL;
+        return nullptr;
     }
     return leases_find(&kv->items.leases, terms.id);
 }
@@ -103,7 +103,7 @@ static void renew(struct kv *kv,
                   struct response *out_response)
 {
     struct lease *lease = find_lease(kv, command, out_response);
-    if (lease != NULL) {
+    if (lease != nullptr) {
         save_lease(kv, lease);
         leases_renew(&kv->items.leases, lease, time_ms + lease->terms.ttl_ms);
         out_response->result.ttl_ms = lease->terms.ttl_ms;
@@ -114,7 +114,7 @@ static void
 revoke_lease(struct kv *kv, const struct command *command, struct response *out_response)
 {
     struct lease *lease = find_lease(kv, command, out_response);
-    if (lease != NULL) {
+    if (lease != nullptr) {
         (void)end_lease(kv, lease, kv->revision + 1);
         out_response->result.status = CS_DELETED;
     }

@@ -33,13 +33,13 @@ struct kv *kv_new(void)
 
 void kv_destroy(struct kv **kv)
 {
-    if (*kv == NULL) {
+    if (*kv == nullptr) {
         return;
     }
     kv_save_abandon(*kv);
     idempotency_fini(&(*kv)->idempotency); // its cells belong to the items
     history_fini(&(*kv)->history);
-    kv_set_author(*kv, NULL);
+    kv_set_author(*kv, nullptr);
     items_fini(&(*kv)->items);
     sessions_fini(&(*kv)->sessions);
     users_fini(&(*kv)->users);
@@ -56,7 +56,7 @@ void kv_destroy(struct kv **kv)
     free((*kv)->scratch);
     buffer_fini(&(*kv)->marked);
     free(*kv);
-    *kv = NULL;
+    *kv = nullptr;
 }
 
 void kv_limit_sessions(struct kv *kv, uint64_t count_max, uint64_t idle_ms)
@@ -157,11 +157,11 @@ static bool holds(const struct command *command, const struct item *item)
 {
     switch (command->condition) {
     case COMMAND_IF_ABSENT:
-        return item == NULL;
+        return item == nullptr;
     case COMMAND_IF_EXISTS:
-        return item != NULL;
+        return item != nullptr;
     case COMMAND_IF_REVISION:
-        return item != NULL && item->modified_revision == command->condition_revision;
+        return item != nullptr && item->modified_revision == command->condition_revision;
     default:
         return true; // COMMAND_ALWAYS: command_unpack() refuses unknown conditions
     }
@@ -176,7 +176,7 @@ static void apply_plain(struct kv *kv,
     struct key_result *result = &out_response->result;
     struct operation write = command->op;
     const struct item *item = command->condition == COMMAND_ALWAYS
-                                  ? NULL
+                                  ? nullptr
                                   : items_find(&kv->items, command->op.key);
     if (!holds(command, item)) {
         *result = item_result(CS_PRECONDITION, item);
@@ -325,7 +325,7 @@ void kv_apply(struct kv *kv,
     if (kv->items.cells.owed_bytes > 0) {
         compact_in_step(kv);
     }
-    *out_response = (struct response){0};
+    *out_response = (struct response){};
     kv->time_ms = time_ms;
     kv_set_author(kv, command);
     sessions_expire(&kv->sessions, time_ms);
@@ -346,8 +346,8 @@ void kv_apply(struct kv *kv,
 static struct expiry *find_first_expiry(const struct kv *kv, struct expiry **passed)
 {
     struct expiry *expiry =
-        *passed == NULL ? expiries_first(&kv->items.expiries) : expiries_next(*passed);
-    while (expiry != NULL && item_is_marked(item_of_expiry(expiry))) {
+        *passed == nullptr ? expiries_first(&kv->items.expiries) : expiries_next(*passed);
+    while (expiry != nullptr && item_is_marked(item_of_expiry(expiry))) {
         *passed = expiry;
         expiry = expiries_next(expiry);
     }
@@ -358,16 +358,16 @@ void kv_expire(struct kv *kv, uint64_t time_ms)
 {
     uint64_t revision = kv->revision + 1;
     uint64_t count = 0;
-    struct expiry *expiry = NULL;
-    struct expiry *passed = NULL;
+    struct expiry *expiry = nullptr;
+    struct expiry *passed = nullptr;
     CHECK(!kv_needs_sweep(kv) && !kv_is_applying(kv));
     kv->time_ms = time_ms;
-    kv_set_author(kv, NULL);
+    kv_set_author(kv, nullptr);
     sessions_expire(&kv->sessions, time_ms);
     idempotency_expire(&kv->idempotency, kv->level, time_ms);
     // This bounds the time of one entry; the remaining keys expire with the next.
     while (count < LIMIT_CLEARED_KEYS &&
-           (expiry = find_first_expiry(kv, &passed)) != NULL &&
+           (expiry = find_first_expiry(kv, &passed)) != nullptr &&
            expiry->deadline_ms <= time_ms) {
         kv->revision = revision;
         uint64_t as_owner = visits_of_long_key(item_of_expiry(expiry)->key_bytes);
@@ -382,7 +382,7 @@ void kv_expire(struct kv *kv, uint64_t time_ms)
 
 bool kv_has_stored_response(const struct kv *kv, const struct command *command)
 {
-    struct response ignored = {0};
+    struct response ignored = {};
     return command->once.bytes > 0 &&
            idempotency_find(&kv->idempotency, kv->level, command, &ignored) !=
                IDEMPOTENCY_NEW;
@@ -413,11 +413,11 @@ uint64_t kv_next_deadline(const struct kv *kv)
     const struct expiry *expiry = expiries_first(&kv->items.expiries);
     const struct lease *lease = leases_first_due(&kv->items.leases);
     uint64_t next_ms = idempotency_next_deadline(&kv->idempotency);
-    if (lease != NULL && lease->terms.deadline_ms < next_ms) {
+    if (lease != nullptr && lease->terms.deadline_ms < next_ms) {
         next_ms = lease->terms.deadline_ms;
     }
-    return expiry != NULL && expiry->deadline_ms < next_ms ? expiry->deadline_ms
-                                                           : next_ms;
+    return expiry != nullptr && expiry->deadline_ms < next_ms ? expiry->deadline_ms
+                                                              : next_ms;
 }
 
 void kv_prefetch(const struct kv *kv, const struct cs_view *keys, size_t count)
@@ -428,7 +428,7 @@ void kv_prefetch(const struct kv *kv, const struct cs_view *keys, size_t count)
 enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *out_item)
 {
     const struct item *item = items_find(&kv->items, key);
-    if (item == NULL) {
+    if (item == nullptr) {
         return CS_NOT_FOUND;
     }
     *out_item = item_view(item);
@@ -438,7 +438,7 @@ enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *o
 void kv_walk_from(const struct kv *kv, struct cs_view key, kv_visit *visit, void *context)
 {
     struct item *item = items_find_from(&kv->items, key);
-    while ((item = items_skip_marked(&kv->items, item)) != NULL) {
+    while ((item = items_skip_marked(&kv->items, item)) != nullptr) {
         struct kv_item view = item_view(item);
         if (!visit(context, &view)) {
             return;

@@ -47,10 +47,10 @@ static struct cs_view name_team(const struct kv *kv, uint64_t id)
 {
     const struct user *user = kv_user_by_id(kv, id);
     const struct account *account = kv_account_by_id(kv, id);
-    return user != NULL      ? user->name
-           : account != NULL ? account->name
-           : id != 0         ? view_of_text("a removed user")
-                             : view_of_text("root or an anonymous caller");
+    return user != nullptr      ? user->name
+           : account != nullptr ? account->name
+           : id != 0            ? view_of_text("a removed user")
+                                : view_of_text("root or an anonymous caller");
 }
 
 struct response_use response_limit_survey(const struct kv *kv)

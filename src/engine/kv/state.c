@@ -7,14 +7,14 @@
 #include "engine/kv/pace.h"
 #include "engine/kv/store/list_page.h"
 
-static const struct kv_item NO_ITEM = {0};
+static const struct kv_item NO_ITEM = {};
 
 bool state_decode(const struct kv *kv,
                   const struct command *command,
                   struct branches *out_branches)
 {
     static const struct branch_size SINGLE = {.operation_count = 1};
-    const char *reason = NULL;
+    const char *reason = nullptr;
     if (command->op.number == OP_TXN) {
         return branches_unpack(command->branches, &kv->scratch->storage, out_branches,
                                &reason);
@@ -41,14 +41,14 @@ static void remember(struct kv *kv, struct history_change *change)
     }
     const struct history_appended appended = history_append(&kv->history, change);
     kv->work += appended.work;
-    kv->items.kept = appended.takes_old_item ? change->old_item : NULL;
+    kv->items.kept = appended.takes_old_item ? change->old_item : nullptr;
     kv->items.kept_tag = kv->history.end - 1;
 }
 
 static inline void
 notify(const struct kv *kv, struct kv_item item, enum change_reason reason)
 {
-    if (kv->changed != NULL) {
+    if (kv->changed != nullptr) {
         const struct kv_change change = {.revision = kv->revision,
                                          .reason = reason,
                                          .item = item,
@@ -61,16 +61,16 @@ static struct item *overwrite(struct kv *kv, struct item *item, const struct kv_
 {
     save_before_change(kv, item);
     bool is_plain = !item->has_expiry && !item_needs_expiry(to) &&
-                    kv->items.kept == NULL && item_author(item) == to->author;
+                    kv->items.kept == nullptr && item_author(item) == to->author;
     return is_plain ? items_update(&kv->items, item, to->value, to->modified_revision)
                     : items_replace(&kv->items, item, to);
 }
 
 struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *to)
 {
-    count_work(kv,
-               to->key.bytes + to->value.bytes + (item == NULL ? 0 : item->value_bytes));
-    if (item == NULL) {
+    count_work(kv, to->key.bytes + to->value.bytes +
+                       (item == nullptr ? 0 : item->value_bytes));
+    if (item == nullptr) {
         struct history_change change = {.revision = kv->revision,
                                         .item = to,
                                         .old = &NO_ITEM};
@@ -99,9 +99,9 @@ struct item *state_renew(struct kv *kv, struct item *item, const struct kv_item 
     item = items_renew(&kv->items, item, to);
     count_work(kv, to->key.bytes + ((uintptr_t)item == place ? 0 : to->value.bytes));
     struct expiry *expiry = item_expiry(item);
-    CHECK(expiry != NULL);
+    CHECK(expiry != nullptr);
     // The revision does not show the scan that this item is saved already.
-    expiry->saved = kv->save == NULL ? 0 : kv->save_count;
+    expiry->saved = kv->save == nullptr ? 0 : kv->save_count;
     return item;
 }
 
@@ -113,7 +113,7 @@ static void free_item(struct kv *kv, struct item *item, enum change_reason reaso
     count_work(kv, (size_t)item->key_bytes + item->value_bytes);
     kv->work += TOMBSTONE_COMPARISONS * visits_of_long_key(item->key_bytes);
     save_before_change(kv, item);
-    kv->work += kv->save == NULL ? 0 : item->value_bytes / WORK_SAVED_BYTES;
+    kv->work += kv->save == nullptr ? 0 : item->value_bytes / WORK_SAVED_BYTES;
     remember(kv, &(struct history_change){.revision = kv->revision,
                                           .reason = reason,
                                           .item = &deleted,
@@ -158,7 +158,7 @@ static uint64_t remove_all_of(struct kv *kv, struct owner *owner)
 {
     uint64_t count = 0;
     struct expiry *next = LIST_FIRST(&owner->owned);
-    while (next != NULL) { // freeing the last one frees the owner
+    while (next != nullptr) { // freeing the last one frees the owner
         struct item *item = item_of_expiry(next);
         next = LIST_NEXT(next, owned);
         if (!item_is_marked(item)) {
@@ -173,10 +173,10 @@ bool state_remove_next_owned(struct kv *kv, uint64_t *count)
 {
     struct owner *owner = expiries_take_deleted(&kv->items.expiries);
     // The same request may have created it again.
-    if (owner != NULL && items_find(&kv->items, owner_key(owner)) == NULL) {
+    if (owner != nullptr && items_find(&kv->items, owner_key(owner)) == nullptr) {
         *count += remove_all_of(kv, owner);
     }
-    return owner != NULL;
+    return owner != nullptr;
 }
 
 /* An owned lock joins the queue of owners when it is deleted, so its marker follows (K19). */
@@ -204,8 +204,8 @@ void state_end_lease(struct kv *kv, struct lease *lease)
         kv->ending = lease->terms.id; // even marking them would take too long
         return;
     }
-    struct item *next = lease_find_key_after(lease, view_of(NULL, 0));
-    while (next != NULL) {
+    struct item *next = lease_find_key_after(lease, view_of(nullptr, 0));
+    while (next != nullptr) {
         struct item *item = next;
         next = lease_next_key(item);
         state_remove(kv, item, REASON_OWNER_DELETED);
@@ -217,13 +217,13 @@ void state_end_lease(struct kv *kv, struct lease *lease)
 static void continue_ending(struct kv *kv, uint64_t until_work)
 {
     struct lease *lease = leases_find(&kv->items.leases, kv->ending);
-    struct item *next = lease_find_key_after(lease, view_of(NULL, 0));
-    while (next != NULL && kv->work <= until_work) {
+    struct item *next = lease_find_key_after(lease, view_of(nullptr, 0));
+    while (next != nullptr && kv->work <= until_work) {
         struct item *item = next;
         next = lease_next_key(item);
         free_item(kv, item, REASON_OWNER_DELETED);
     }
-    if (next == NULL) {
+    if (next == nullptr) {
         drop_lease(kv, lease);
         kv->ending = 0;
     }
@@ -271,7 +271,7 @@ void kv_sweep(struct kv *kv, uint64_t work)
 {
     uint64_t until_work = kv->work + work;
     while (kv_marked_count(kv) > 0 && kv->work <= until_work) {
-        struct item *item = NULL;
+        struct item *item = nullptr;
         // cppcheck-suppress pointerSize ; the buffer holds pointers
         memcpy((void *)&item, kv->marked.data + kv->swept_bytes, sizeof(struct item *));
         kv->swept_bytes += sizeof(struct item *);
@@ -291,15 +291,15 @@ bool kv_save_ahead(struct kv *kv, const struct command *command, uint64_t work)
 {
     struct branches branches;
     uint64_t spent = 0;
-    if (kv->save == NULL || command->op.number != OP_TXN ||
+    if (kv->save == nullptr || command->op.number != OP_TXN ||
         !state_decode(kv, command, &branches)) {
         return false;
     }
     for (uint32_t i = 0; i < branches.total.operation_count && spent <= work; i++) {
         const struct operation *step = &branches.operations[i];
         struct item *item =
-            op_is_write(step->number) ? items_find(&kv->items, step->key) : NULL;
-        spent += item == NULL ? 0 : save_ahead(kv, item) / WORK_SAVED_BYTES;
+            op_is_write(step->number) ? items_find(&kv->items, step->key) : nullptr;
+        spent += item == nullptr ? 0 : save_ahead(kv, item) / WORK_SAVED_BYTES;
     }
     kv->work += spent;
     return spent > work;

@@ -58,7 +58,7 @@ static void adopt_promise(struct paxos_core *core, struct paxos_ballot ballot)
     }
     core->promised = ballot;
     core->staging.is_active = false;
-    core->stream = (struct follower_stream){0};
+    core->stream = (struct follower_stream){};
     core_persist(core, PAXOS_PERSIST_PROMISE, 0, 0);
     core->promise_token = core->last_token;
     election_note_promise(core, ballot);

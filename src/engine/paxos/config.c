@@ -95,7 +95,7 @@ struct paxos_config config_without(const struct paxos_config *config, uint32_t m
     next.generation++;
     next.node[member] = next.named[member] = 0;
     next.name[member] = 0;
-    next.incarnation[member] = (struct paxos_id){0};
+    next.incarnation[member] = (struct paxos_id){};
     set_members(&next, paxos_config_members(config) & ~(1u << member));
     return next;
 }

@@ -130,8 +130,7 @@ void config_exchange_tick(struct paxos_core *core)
 
 struct paxos_standing paxos_standing_of(const struct paxos_core *core)
 {
-    return members_is_unnamed(core) ? core->exchange.standing
-                                    : (struct paxos_standing){0};
+    return members_is_unnamed(core) ? core->exchange.standing : (struct paxos_standing){};
 }
 
 /* The index that has this node's name, else its own if vacant, else the lowest vacant one. */
@@ -255,7 +254,7 @@ static bool is_foreign(const struct paxos_core *core, const struct paxos_config 
 
 struct paxos_news paxos_news_of(const struct paxos_core *core)
 {
-    struct paxos_news news = {0};
+    struct paxos_news news = {};
     if (core->now_ms < core->exchange.foreign_until_ms) {
         news = core->exchange.foreign;
     }
@@ -268,7 +267,7 @@ struct paxos_ballot paxos_accepted_of(const struct paxos_core *core, uint32_t me
 {
     const struct peer *peer = &core->peers[member];
     return core->now_ms < peer->accepted_until_ms ? peer->accepted
-                                                  : (struct paxos_ballot){0};
+                                                  : (struct paxos_ballot){};
 }
 
 static void hear_foreign(struct paxos_core *core, const struct paxos_message *message)
@@ -326,7 +325,7 @@ static void hear_config(struct paxos_core *core, const struct paxos_message *mes
     struct config_exchange *own = &core->exchange;
     if (!id_equal(paxos_latest_of(core)->cluster_id, config_message->config.cluster_id)) {
         // Only an empty directory gets here. Ballots of two clusters cannot be compared (Z10).
-        own->settled = (struct paxos_ballot){0};
+        own->settled = (struct paxos_ballot){};
         known_members_forget_heard(core);
     }
     known_members_hear(core, &config_message->config, message->ballot);

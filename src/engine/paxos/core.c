@@ -490,7 +490,7 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
         core->log.cut_chain = event->cut_chain;
         break;
     case PAXOS_EVENT_PULL_FAILED:
-        core->pull = (struct paxos_pull){0};
+        core->pull = (struct paxos_pull){};
         break;
     case PAXOS_EVENT_CHANGE:
         changes_request(core, &event->change);
@@ -507,14 +507,14 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
 static void begin_effects(struct paxos_core *core, struct paxos_effects *effects)
 {
     // No memset: the message arrays are large, and their counts delimit the valid part.
-    effects->persist = (struct paxos_persist){0};
+    effects->persist = (struct paxos_persist){};
     effects->taken_first = effects->taken_count = 0;
     effects->now_count = effects->after_sync_count = 0;
     effects->read_id = effects->read_ready_id = effects->read_ready_slot = 0;
     effects->proposed_slot = 0;
     effects->refusal = PAXOS_REFUSED_NOT;
-    effects->serve = (struct paxos_serve){0};
-    effects->answer = (struct paxos_change){0};
+    effects->serve = (struct paxos_serve){};
+    effects->answer = (struct paxos_change){};
     effects->has_entries = false;
     effects->trace_count = 0;
     core->effects = effects;
@@ -592,5 +592,5 @@ void paxos_step(struct paxos_core *core,
         effects->now_count = effects->after_sync_count = 0;
     }
     check_invariants(core);
-    core->effects = NULL;
+    core->effects = nullptr;
 }

@@ -97,7 +97,7 @@ static bool replace(struct paxos_core *core,
     for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
         before[member] = known_members_at(core, member)->incarnation[member];
         if (!id_equal(own->incarnation[member], core->config.incarnation[member])) {
-            core->watermarks[member] = (struct paxos_watermark){0};
+            core->watermarks[member] = (struct paxos_watermark){};
         }
     }
     core->config = *own;
@@ -153,7 +153,7 @@ void known_members_hear(struct paxos_core *core,
 
 void known_members_forget_heard(struct paxos_core *core)
 {
-    set_reported_config(core, &(struct reported_config){0});
+    set_reported_config(core, &(struct reported_config){});
 }
 
 /*
@@ -215,7 +215,7 @@ void known_members_install(struct paxos_core *core, const struct paxos_config *c
     if (own.is_joining == 0) {
         trace_changes(core, &own);
     }
-    struct reported_config reported = {0};
+    struct reported_config reported = {};
     if (ballot_less(core->accepted, core->exchange.reported.ballot)) {
         reported = core->exchange.reported;
     }

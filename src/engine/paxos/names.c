@@ -51,7 +51,7 @@ static const char *const TRACE_NAMES[] = {
 
 static const char *name_in(const char *const *names, size_t count, uint32_t index)
 {
-    return index < count && names[index] != NULL ? names[index] : "unknown";
+    return index < count && names[index] != nullptr ? names[index] : "unknown";
 }
 
 const char *paxos_role_name(uint32_t role)

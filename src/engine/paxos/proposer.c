@@ -80,7 +80,7 @@ void proposer_take_over(struct paxos_core *core)
     election->grace_rounds = 0; // of an earlier promise
     core->promised = ballot;
     core->staging.is_active = false;
-    core->stream = (struct follower_stream){0};
+    core->stream = (struct follower_stream){};
     core->fetch.is_active = false;
     core->role = PAXOS_PREPARING;
     const struct proposer *last = &core->proposer;
@@ -114,7 +114,7 @@ void proposer_step_down(struct paxos_core *core,
     core_trace(core, kind, core_member_of(core, because), because, core->log.decided);
     core->role = PAXOS_FOLLOWER;
     core->staging.is_active = false;
-    core->stream = (struct follower_stream){0};
+    core->stream = (struct follower_stream){};
     core->proposer.handover_target = NO_MEMBER;
     core->election.is_happy = false;
     forget_peers(core);

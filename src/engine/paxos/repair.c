@@ -14,14 +14,15 @@
 static struct paxos_entry *next_of_rest(const struct paxos_core *core)
 {
     const struct repair *repair = &core->repair;
-    return repair->rest_at < repair->rest_count ? &repair->rest[repair->rest_at] : NULL;
+    return repair->rest_at < repair->rest_count ? &repair->rest[repair->rest_at]
+                                                : nullptr;
 }
 
 /* Finds the last slot of the first lost range. */
 static void find_last(struct paxos_core *core)
 {
     const struct paxos_entry *next = next_of_rest(core);
-    core->repair.last = next != NULL ? next->slot - 1 : core->repair.length;
+    core->repair.last = next != nullptr ? next->slot - 1 : core->repair.length;
 }
 
 void repair_init(struct paxos_core *core, const struct paxos_recovered *recovered)
@@ -193,8 +194,8 @@ static void note_part_lacking(struct paxos_core *core, uint32_t member)
 static bool ends_right(const struct paxos_core *core, struct paxos_digest chain)
 {
     const struct paxos_entry *next = next_of_rest(core);
-    return next != NULL ? digest_equal(paxos_chain_next(chain, next), next->chain)
-                        : digest_equal(chain, core->repair.length_chain);
+    return next != nullptr ? digest_equal(paxos_chain_next(chain, next), next->chain)
+                           : digest_equal(chain, core->repair.length_chain);
 }
 
 /* Frees space for slots up to `end` and, if that fills the gap, for the entries after it. */
@@ -216,7 +217,7 @@ static void rejoin(struct paxos_core *core)
     MARK(P5);
     struct repair *repair = &core->repair;
     const struct paxos_entry *next = next_of_rest(core);
-    while (next != NULL && next->slot == core->log.length + 1) {
+    while (next != nullptr && next->slot == core->log.length + 1) {
         log_append(&core->log, next);
         repair->rest_at++;
         next = next_of_rest(core);

@@ -93,7 +93,7 @@ void round_trips_note_reply(struct paxos_core *core, uint32_t member, uint64_t r
 
 void round_trips_note_closed(struct paxos_core *core, uint32_t member)
 {
-    core->peers[member].link = (struct peer_link){0};
+    core->peers[member].link = (struct peer_link){};
 }
 
 uint32_t round_trips_longest_ms(const struct paxos_core *core, uint32_t members)

@@ -62,7 +62,7 @@ static bool is_needed(const struct paxos_core *core, cs_slot slot)
 void offer_tell_pull(struct paxos_core *core)
 {
     if (core->pull.slot != 0 && !is_needed(core, core->pull.slot)) {
-        core->pull = (struct paxos_pull){0}; // the slots arrived another way
+        core->pull = (struct paxos_pull){}; // the slots arrived another way
     }
     core->effects->pull = core->pull;
 }

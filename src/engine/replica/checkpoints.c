@@ -128,6 +128,6 @@ cs_slot checkpoints_last(const struct checkpoints *checkpoints,
     cs_slot slot = checkpoints->applied;
     const struct checkpoint *row = &checkpoints->table[row_of(checkpoints, slot)];
     bool exists = row->slot == slot && has_reported(row, checkpoints->member_index);
-    *out_state = exists ? row->states[checkpoints->member_index] : (struct cs_digest){0};
+    *out_state = exists ? row->states[checkpoints->member_index] : (struct cs_digest){};
     return exists ? slot : 0;
 }

@@ -13,7 +13,7 @@ struct chores chores_plan(const struct chores_facts *facts)
 {
     uint32_t count = mask_count(facts->voters);
     if (count < VOTERS_MIN || !mask_has(facts->voters, facts->member_index)) {
-        return (struct chores){0};
+        return (struct chores){};
     }
     uint32_t rank = mask_count(facts->voters & ((1u << facts->member_index) - 1));
     bool has_turn = facts->log_time_ms / TURN_MS % count == rank &&

@@ -11,7 +11,7 @@ static const struct paxos_digest *digest_in_log(const struct replica *replica,
                                                 cs_slot slot)
 {
     bool is_in_memory = slot > replica->view.base && slot <= replica->view.length;
-    return is_in_memory ? &paxos_entry_at(replica->core, slot)->digest : NULL;
+    return is_in_memory ? &paxos_entry_at(replica->core, slot)->digest : nullptr;
 }
 
 static void keep_payloads(struct replica *replica,
@@ -27,12 +27,12 @@ static void keep_payloads(struct replica *replica,
         return;
     }
     for (uint32_t i = 0; i < effects->taken_count; i++) {
-        CHECK(event->message != NULL);
+        CHECK(event->message != nullptr);
         uint32_t at = effects->taken_first + i;
         const struct paxos_entry *entry = &event->message->entries[at];
         const struct paxos_digest *in_log = digest_in_log(replica, entry->slot);
-        struct shared *payload = given->owner != NULL ? shared_retain(given->owner)
-                                                      : shared_copy(given->views[at]);
+        struct shared *payload = given->owner != nullptr ? shared_retain(given->owner)
+                                                         : shared_copy(given->views[at]);
         payloads_put(&replica->payloads, entry, &payload, in_log);
     }
 }
@@ -88,7 +88,7 @@ static void forget_members(struct replica *replica, uint32_t members)
     for (uint32_t member = 0; members >> member != 0; member++) {
         if (mask_has(members, member)) {
             replica->saving.fetching_until_ms[member] = 0;
-            replica->stats.peers[member] = (struct peer_stats){0};
+            replica->stats.peers[member] = (struct peer_stats){};
             replica->closed_ms[member] = 0;
             reports_forget(replica, member);
             receiver_forget(replica, member);
@@ -124,7 +124,7 @@ void effects_step(struct replica *replica,
     paxos_step(replica->core, event, effects);
     replica->view = paxos_view_of(replica->core);
     liveness_note_step(replica, decided_before, length_before);
-    if (replica->callbacks.stepped != NULL) {
+    if (replica->callbacks.stepped != nullptr) {
         replica->callbacks.stepped(replica->callbacks.context, replica->core, event,
                                    effects, &replica->view);
     }
@@ -148,7 +148,7 @@ void effects_step(struct replica *replica,
         .ready_slot = effects->read_ready_slot,
     };
     replica->observer.advanced(replica->observer.context, &barriers);
-    if (effects->answer.id != 0 && replica->observer.change_judged != NULL) {
+    if (effects->answer.id != 0 && replica->observer.change_judged != nullptr) {
         replica->observer.change_judged(replica->observer.context, &effects->answer);
     }
     if (effects->serve.wanted) {
@@ -178,7 +178,7 @@ effects_propose(struct replica *replica, struct cs_buffer *batch, uint32_t membe
 
 cs_slot effects_propose_level(struct replica *replica, uint32_t level)
 {
-    struct cs_buffer payload = {0};
+    struct cs_buffer payload = {};
     level_pack(&payload, level);
     return effects_propose(replica, &payload, 0);
 }

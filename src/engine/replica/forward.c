@@ -144,7 +144,7 @@ void forward_check_link(struct replica *replica)
         }
         return;
     }
-    forwarding->probed = (struct paxos_ballot){0};
+    forwarding->probed = (struct paxos_ballot){};
     if (replica->inflight.count > 0 &&
         output_is_overdue(replica, leader, forwarding->overdue_ms)) {
         repeat_last(replica);
@@ -179,7 +179,7 @@ void forward_receive_refusal(struct replica *replica, const struct wire_refused 
     for (uint32_t i = 0; i < refused->request_count; i++) {
         struct write_item *item =
             inflight_find(&replica->inflight, refused->request_ids[i]);
-        if (item == NULL || item->state != WRITE_SENT ||
+        if (item == nullptr || item->state != WRITE_SENT ||
             item->sequence != refused->sequence) {
             continue;
         }
@@ -231,14 +231,14 @@ static void send_refusal(struct replica *replica, enum cs_status status)
 /* True if all commands decode and originate from the sender. */
 static bool is_well_formed(const struct wire_forward *forward, uint32_t *out_count)
 {
-    struct reader reader = {0};
+    struct reader reader = {};
     if (!batch_open(forward->batch, &reader, out_count) ||
         *out_count > WIRE_FORWARD_COMMANDS_MAX) {
         return false;
     }
     for (uint32_t i = 0; i < *out_count; i++) {
-        struct command_origin origin = {0};
-        struct command command = {0};
+        struct command_origin origin = {};
+        struct command command = {};
         if (!batch_take(&reader, &origin, &command) ||
             origin.member_index != forward->from || origin.boot != forward->boot) {
             return false;
@@ -294,7 +294,7 @@ static uint32_t count_places(const struct replica *replica, const struct write_i
 static void take_commands(struct replica *replica, const struct wire_forward *forward)
 {
     struct forwarding *forwarding = &replica->forwarding;
-    struct reader reader = {0};
+    struct reader reader = {};
     uint32_t count = 0;
     CHECK(batch_open(forward->batch, &reader, &count));
     // The queue holds forwarded commands of only one ballot, which is this node's own.
@@ -308,8 +308,8 @@ static void take_commands(struct replica *replica, const struct wire_forward *fo
     start_refusal(replica, forward->from, forward->boot, forward->sequence);
     enum cs_status refusal = CS_OK; // of the requests that are added so far
     for (uint32_t i = 0; i < count; i++) {
-        struct command_origin origin = {0};
-        struct command command = {0};
+        struct command_origin origin = {};
+        struct command command = {};
         CHECK(batch_take(&reader, &origin, &command));
         const uint64_t team = kv_team_of_user(replica->kv, command.user);
         enum cs_status status = fair_table_admits(&replica->writes.foreign_places, team,
@@ -339,13 +339,13 @@ static void refuse_commands(struct replica *replica,
                             const struct wire_forward *forward,
                             enum cs_status status)
 {
-    struct reader reader = {0};
+    struct reader reader = {};
     uint32_t count = 0;
     CHECK(batch_open(forward->batch, &reader, &count));
     start_refusal(replica, forward->from, forward->boot, forward->sequence);
     for (uint32_t i = 0; i < count; i++) {
-        struct command_origin origin = {0};
-        struct command command = {0};
+        struct command_origin origin = {};
+        struct command command = {};
         CHECK(batch_take(&reader, &origin, &command));
         add_refused(replica, origin.request_id);
     }
@@ -388,10 +388,10 @@ void forward_receive(struct replica *replica, const struct wire_forward *forward
 void forward_refuse_all(struct replica *replica)
 {
     struct write_item *item =
-        replica->writes.foreign_count > 0 ? TAILQ_FIRST(&replica->writes.items) : NULL;
+        replica->writes.foreign_count > 0 ? TAILQ_FIRST(&replica->writes.items) : nullptr;
     struct wire_refused *refused = &replica->forwarding.refused;
     refused->request_count = 0;
-    while (item != NULL) {
+    while (item != nullptr) {
         struct write_item *next = TAILQ_NEXT(item, in_queue);
         if (item->is_foreign) {
             const struct command_origin *origin = &item->origin;

@@ -57,7 +57,7 @@ struct write_item *inflight_find(const struct inflight *inflight, uint64_t reque
 {
     struct write_item *item =
         LIST_FIRST(&inflight->buckets[request_id % INFLIGHT_BUCKETS]);
-    while (item != NULL && item->origin.request_id != request_id) {
+    while (item != nullptr && item->origin.request_id != request_id) {
         item = LIST_NEXT(item, in_flight);
     }
     return item;
@@ -140,7 +140,7 @@ void inflight_note_step(struct inflight *inflight,
 void inflight_note_applied(struct inflight *inflight, uint64_t request_id)
 {
     const struct write_item *item = inflight_find(inflight, request_id);
-    struct sent_write sent = item != NULL ? sent_write_of(item) : inflight->withdrawn;
+    struct sent_write sent = item != nullptr ? sent_write_of(item) : inflight->withdrawn;
     if (sent.sequence == 0 || sent.request_id != request_id) {
         return;
     }
@@ -197,7 +197,7 @@ void inflight_requeue(struct inflight *inflight,
     uint64_t *lost_ids = alloc_zeroed(inflight->count, sizeof *lost_ids);
     size_t count = 0;
     for (uint32_t i = 0; i < INFLIGHT_BUCKETS; i++) {
-        const struct write_item *item = NULL;
+        const struct write_item *item = nullptr;
         LIST_FOREACH(item, &inflight->buckets[i], in_flight)
         {
             if (paxos_ballot_compare(item->ballot, inflight->settled) < 0 ||
@@ -209,7 +209,7 @@ void inflight_requeue(struct inflight *inflight,
     qsort(lost_ids, count, sizeof *lost_ids, compare_ids);
     for (size_t i = 0; i < count; i++) {
         struct write_item *item = inflight_find(inflight, lost_ids[i]);
-        if (item != NULL) { // the observer may have withdrawn it
+        if (item != nullptr) { // the observer may have withdrawn it
             requeue(inflight, item, queue, observer);
         }
     }
@@ -238,7 +238,7 @@ uint64_t inflight_pack_last(struct inflight *inflight,
     struct write_item *items[LIMIT_BATCH_COMMANDS];
     uint32_t count = 0;
     for (uint32_t i = 0; i < INFLIGHT_BUCKETS; i++) {
-        struct write_item *item = NULL;
+        struct write_item *item = nullptr;
         LIST_FOREACH(item, &inflight->buckets[i], in_flight)
         {
             if (is_sent_under(item, ballot) && !item->is_cancelled) {
@@ -258,7 +258,7 @@ static void count_open(struct inflight *inflight)
 {
     inflight->open_count = 0;
     for (uint32_t i = 0; i < INFLIGHT_BUCKETS && inflight->count > 0; i++) {
-        const struct write_item *item = NULL;
+        const struct write_item *item = nullptr;
         LIST_FOREACH(item, &inflight->buckets[i], in_flight)
         {
             inflight->open_count += !ballot_is(item->ballot, inflight->leader);

@@ -49,7 +49,7 @@ const char *replica_leader_name(const struct replica *replica)
 {
     return replica->view.leader_index != NO_MEMBER
                ? replica_name(replica, replica->view.leader_index)
-               : NULL;
+               : nullptr;
 }
 
 int64_t replica_turn_work(const struct replica *replica)
@@ -153,11 +153,11 @@ struct replica_storage replica_storage_of(const struct replica *replica)
     const struct replica_budget *budget = &replica->space.budget;
     uint64_t needed_bytes = budget->needed_bytes;
     return (struct replica_storage){
-        .space_error = replica->has_space ? NULL : replica->space_error,
+        .space_error = replica->has_space ? nullptr : replica->space_error,
         .snapshot_error =
-            replica->snapshot_error[0] != '\0' ? replica->snapshot_error : NULL,
-        .damage = replica->saving.damage[0] != '\0' ? replica->saving.damage : NULL,
-        .vanished = replica->vanished[0] != '\0' ? replica->vanished : NULL,
+            replica->snapshot_error[0] != '\0' ? replica->snapshot_error : nullptr,
+        .damage = replica->saving.damage[0] != '\0' ? replica->saving.damage : nullptr,
+        .vanished = replica->vanished[0] != '\0' ? replica->vanished : nullptr,
         .capacity_bytes = replica->space.capacity_bytes,
         .used_bytes = snapshot_usage_sum(&replica->space.usage),
         .free_bytes = replica->space.free_bytes,
@@ -194,7 +194,7 @@ const char *replica_other_release(const struct replica *replica)
 {
     bool is_now = replica->other_release != WIRE_OK &&
                   replica->now_ms <= replica->other_release_ms + OTHER_RELEASE_MS;
-    return is_now ? wire_status_text(replica->other_release) : NULL;
+    return is_now ? wire_status_text(replica->other_release) : nullptr;
 }
 
 void replica_lost_slots(const struct replica *replica,

@@ -61,18 +61,18 @@ static uint32_t judge(struct replica *replica,
         member_table_find_urls(table, view_of_text(info->peer));
     bool is_empty = id_is_none(config_message->config.cluster_id);
     bool is_listed = is_member(replica, name);
-    bool is_own = named != NULL && named == entry;
+    bool is_own = named != nullptr && named == entry;
     // A stale directory may return before its member has entered itself into the table.
     if (is_own ? is_listed || entry->stage == ENTRY_CLAIMED
-               : is_listed && named == NULL && !is_empty) {
+               : is_listed && named == nullptr && !is_empty) {
         config_message->ticket = PAXOS_TICKET_NONE;
         config_message->is_replica = is_own && entry->is_learner;
         return PAXOS_TICKET_NONE;
     }
-    if (!is_own && (named != NULL || is_listed)) {
+    if (!is_own && (named != nullptr || is_listed)) {
         return PAXOS_TICKET_NAME_TAKEN;
     }
-    if (entry == NULL || entry->stage >= ENTRY_ADMITTED || !is_empty ||
+    if (entry == nullptr || entry->stage >= ENTRY_ADMITTED || !is_empty ||
         is_member(replica, entry->name)) {
         return PAXOS_TICKET_NO_ENTRY;
     }
@@ -157,12 +157,12 @@ bool learner_admission_find_update(const struct replica *replica,
 {
     const struct member_entry *entry =
         member_table_find_name(kv_member_table(replica->kv), view_of_text(info->name));
-    if (entry == NULL || !entry->is_updated ||
+    if (entry == nullptr || !entry->is_updated ||
         entry_urls_overlap(entry->peer_urls, view_of_text(info->peer))) {
         return false;
     }
     struct cs_view rest = entry->peer_urls;
-    struct cs_view url = {0};
+    struct cs_view url = {};
     if (!entry_urls_take(&rest, &url)) {
         return false;
     }

@@ -30,7 +30,7 @@ static void trace(const struct replica *replica, uint32_t kind, uint32_t peer)
 static void ask(struct replica *replica, uint32_t member)
 {
     struct log_repair *repair = &replica->repair;
-    struct paxos_message message = {0};
+    struct paxos_message message = {};
     paxos_stamp(replica->core, PAXOS_FETCH, member, &message);
     message.fetch.first = repair->fault.first;
     message.fetch.last = repair->fault.last;
@@ -80,7 +80,7 @@ void log_repair_note_compacted(struct replica *replica)
 {
     struct wal_fault *fault = &replica->repair.fault;
     if (is_searching(replica) && fault->last <= replica->saving.base.slot) {
-        *fault = (struct wal_fault){0};
+        *fault = (struct wal_fault){};
     }
 }
 
@@ -105,7 +105,7 @@ static void catch_up(struct replica *replica)
 void log_repair_take_slice(struct replica *replica, const struct wal_slice *slice)
 {
     replica->repair.is_reading = false;
-    if (slice == NULL) {
+    if (slice == nullptr) {
         return; // the next tick reads again
     }
     for (uint32_t i = 0; i < slice->entry_count; i++) {
@@ -118,7 +118,7 @@ void log_repair_take_slice(struct replica *replica, const struct wal_slice *slic
     }
     apply_decided(replica);
     if (replica->halt == PAXOS_HALT_NONE) {
-        replica->observer.advanced(replica->observer.context, &(struct read_barriers){0});
+        replica->observer.advanced(replica->observer.context, &(struct read_barriers){});
         catch_up(replica);
     }
 }
@@ -223,7 +223,7 @@ void log_repair_receive(struct replica *replica,
         return;
     }
     MARK(P4);
-    *fault = (struct wal_fault){0};
+    *fault = (struct wal_fault){};
     catch_up(replica);
 }
 
@@ -240,7 +240,7 @@ void log_repair_notify_core(struct replica *replica)
         event.is_too_small != repair->was_too_small) {
         repair->was_behind = event.is_behind;
         repair->was_too_small = event.is_too_small;
-        effects_step(replica, &event, NULL);
+        effects_step(replica, &event, nullptr);
     }
 }
 

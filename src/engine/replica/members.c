@@ -167,7 +167,7 @@ find_ground(const struct replica *replica, uint32_t member, const struct claim *
     const char *told = peer_addresses_told(replica, member);
     bool is_last_run = has_stopped_cleanly(replica, member, claim);
     bool is_listed = strcmp(claim->info->peer, address_book->listed[member]) == 0 ||
-                     (told != NULL && strcmp(claim->info->peer, told) == 0);
+                     (told != nullptr && strcmp(claim->info->peer, told) == 0);
     return is_last_run || is_listed ? TRIAL_PROVEN : TRIAL_SILENT;
 }
 
@@ -203,7 +203,7 @@ static bool maybe_try_told(struct replica *replica, uint32_t member)
 {
     struct contact *contact = &replica->members.contacts[member];
     const char *told = peer_addresses_told(replica, member);
-    if (told == NULL || is_on_trial(contact) || contact->route.is_applicant ||
+    if (told == nullptr || is_on_trial(contact) || contact->route.is_applicant ||
         replica->now_ms < contact->trial.until_ms) {
         return false;
     }
@@ -260,7 +260,7 @@ const char *replica_refused_address(const struct replica *replica, uint32_t memb
     bool lasts = replica->now_ms < refusal->until_ms &&
                  refusal->until_ms > refusal->since_ms + REFUSAL_MS + TRIAL_PAUSE_MS;
     return lasts && paxos_move_of(replica->core, member).is_silent ? refusal->address
-                                                                   : NULL;
+                                                                   : nullptr;
 }
 
 /* ---- member info of other nodes ---- */
@@ -318,7 +318,7 @@ static void offer_info(struct replica *replica,
 /* The boot number in the sender's earlier info, which follows its own after a clean stop; or 0. */
 static uint64_t find_stopped_boot(struct reader reader, const struct member_info *own)
 {
-    struct member_info info = {0};
+    struct member_info info = {};
     if (!reader_end(&reader)) {
         member_info_take(&reader, &info);
     }
@@ -465,13 +465,13 @@ static bool follow_core(struct replica *replica, uint32_t member)
     }
     contact->route = route;
     contact->uses_fallback = false;
-    contact->admission = (struct paxos_trace){0};
+    contact->admission = (struct paxos_trace){};
     contact->farewell_ms = route.name == 0 ? replica->now_ms + FAREWELL_MS : 0;
     const struct member_info *info = &replica->members.address_book.infos[member];
     if (route.name != 0 && !route.is_applicant && info->name[0] != '\0' &&
         !has_name(info, route.name)) {
         // it is the predecessor's
-        put_info(&replica->members, member, &(struct member_info){0});
+        put_info(&replica->members, member, &(struct member_info){});
     }
     if (id_is_none(paxos_config_of(replica->core)->cluster_id)) {
         recall_info(&replica->members, member, route.name);
@@ -503,9 +503,9 @@ static void announce_route(struct replica *replica, uint32_t member)
     }
     memcpy(contact->name, info->name, sizeof contact->name);
     (void)snprintf(contact->address, sizeof contact->address, "%s", address);
-    if (replica->callbacks.route != NULL) {
+    if (replica->callbacks.route != nullptr) {
         replica->callbacks.route(replica->callbacks.context, member, contact->name,
-                                 address[0] != '\0' ? contact->address : NULL);
+                                 address[0] != '\0' ? contact->address : nullptr);
     }
 }
 
@@ -524,7 +524,7 @@ static void retry_admission(struct replica *replica, uint32_t member)
     struct contact *contact = &replica->members.contacts[member];
     const struct paxos_trace admission = contact->admission;
     if (admission.kind == PAXOS_TRACE_ADMITTED) {
-        contact->admission = (struct paxos_trace){0};
+        contact->admission = (struct paxos_trace){};
         members_trace(replica, &admission);
     }
 }
@@ -584,7 +584,7 @@ uint32_t members_note_step(struct replica *replica, const struct paxos_event *ev
                       (replica->view.role >= PAXOS_FOLLOWER &&
                        paxos_config_of(replica->core)->is_joining == 0);
     if (!members->is_stored && replica->view.knows_members && is_at_home &&
-        replica->callbacks.store_address_book != NULL) {
+        replica->callbacks.store_address_book != nullptr) {
         members->is_stored = true;
         replica->callbacks.store_address_book(replica->callbacks.context,
                                               &members->address_book);

@@ -94,7 +94,7 @@ static bool maybe_send_attached(struct replica *replica,
                                 const struct paxos_message *message)
 {
     const struct replica_callbacks *callbacks = &replica->callbacks;
-    if (message->entry_count != 1 || callbacks->should_attach == NULL) {
+    if (message->entry_count != 1 || callbacks->should_attach == nullptr) {
         return false;
     }
     const struct paxos_entry *entry =
@@ -129,10 +129,10 @@ void output_send(struct replica *replica, const struct paxos_message *message)
         pack(replica, message, frame);
     }
     if (paxos_is_reply(message)) {
-        if (callbacks->reply_peer != NULL) {
+        if (callbacks->reply_peer != nullptr) {
             callbacks->reply_peer(callbacks->context, view_of_buffer(frame));
         }
-    } else if (paxos_is_urgent(message) && callbacks->send_urgent != NULL) {
+    } else if (paxos_is_urgent(message) && callbacks->send_urgent != nullptr) {
         callbacks->send_urgent(callbacks->context, message->to, view_of_buffer(frame));
     } else {
         output_send_frame(replica, message->to);
@@ -141,7 +141,7 @@ void output_send(struct replica *replica, const struct paxos_message *message)
 
 void output_send_marker(struct replica *replica, uint32_t member, uint64_t round)
 {
-    struct paxos_message marker = {0};
+    struct paxos_message marker = {};
     paxos_stamp(replica->core, PAXOS_HEARTBEAT, member, &marker);
     marker.heartbeat.round = round;
     output_send(replica, &marker);

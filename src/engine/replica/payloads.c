@@ -23,7 +23,7 @@ static struct stored_payload *
 find(const struct payloads *payloads, cs_slot slot, struct paxos_digest digest)
 {
     struct stored_payload *stored = *chain_of(payloads, slot);
-    while (stored != NULL &&
+    while (stored != nullptr &&
            (stored->slot != slot || !digest_equal(stored->digest, digest))) {
         stored = stored->next;
     }
@@ -48,18 +48,18 @@ static void
 prune(struct payloads *payloads, cs_slot slot, const struct paxos_digest *in_log)
 {
     uint32_t count = 0;
-    struct stored_payload *last = NULL;
-    for (struct stored_payload *stored = *chain_of(payloads, slot); stored != NULL;
+    struct stored_payload *last = nullptr;
+    for (struct stored_payload *stored = *chain_of(payloads, slot); stored != nullptr;
          stored = stored->next) {
         if (stored->slot != slot) {
             continue;
         }
         count++;
-        if (in_log == NULL || !digest_equal(stored->digest, *in_log)) {
+        if (in_log == nullptr || !digest_equal(stored->digest, *in_log)) {
             last = stored;
         }
     }
-    if (count > PAYLOADS_PER_SLOT && last != NULL) {
+    if (count > PAYLOADS_PER_SLOT && last != nullptr) {
         unlink_body(payloads, last);
     }
 }
@@ -74,15 +74,15 @@ void payloads_init(struct payloads *payloads, uint64_t capacity, cs_slot base)
 
 void payloads_fini(struct payloads *payloads)
 {
-    for (uint64_t i = 0; payloads->chains != NULL && i <= payloads->mask; i++) {
-        while (payloads->chains[i] != NULL) {
+    for (uint64_t i = 0; payloads->chains != nullptr && i <= payloads->mask; i++) {
+        while (payloads->chains[i] != nullptr) {
             unlink_body(payloads, payloads->chains[i]);
         }
     }
     CHECK(payloads->count == 0);
     CHECK(payloads->bytes == 0);
     free(payloads->chains);
-    *payloads = (struct payloads){0};
+    *payloads = (struct payloads){};
 }
 
 void payloads_put(struct payloads *payloads,
@@ -95,7 +95,7 @@ void payloads_put(struct payloads *payloads,
         return;
     }
     struct stored_payload *old = find(payloads, entry->slot, entry->digest);
-    if (old != NULL) {
+    if (old != nullptr) {
         unlink_body(payloads, old);
     }
     struct stored_payload *stored = alloc_bytes(sizeof *stored);
@@ -103,7 +103,7 @@ void payloads_put(struct payloads *payloads,
     stored->digest = entry->digest;
     shared_charge(*payload);
     stored->payload = *payload;
-    *payload = NULL;
+    *payload = nullptr;
     struct stored_payload **chain = chain_of(payloads, entry->slot);
     stored->next = *chain;
     *chain = stored;
@@ -116,20 +116,20 @@ struct shared *payloads_get(const struct payloads *payloads,
                             const struct paxos_entry *entry)
 {
     const struct stored_payload *stored = find(payloads, entry->slot, entry->digest);
-    CHECK(stored != NULL);
+    CHECK(stored != nullptr);
     CHECK(shared_view(stored->payload).bytes == entry->payload_bytes);
     return stored->payload;
 }
 
 bool payloads_has(const struct payloads *payloads, const struct paxos_entry *entry)
 {
-    return find(payloads, entry->slot, entry->digest) != NULL;
+    return find(payloads, entry->slot, entry->digest) != nullptr;
 }
 
 static void drop_chain(struct payloads *payloads, cs_slot slot, cs_slot base)
 {
     struct stored_payload *stored = *chain_of(payloads, slot);
-    while (stored != NULL) {
+    while (stored != nullptr) {
         struct stored_payload *next = stored->next;
         if (stored->slot <= base) {
             unlink_body(payloads, stored);

@@ -197,13 +197,13 @@ const char *peer_addresses_told(const struct replica *replica, uint32_t member)
     return replica->now_ms < told->until_ms &&
                    paxos_move_of(replica->core, member).is_silent
                ? told->address
-               : NULL;
+               : nullptr;
 }
 
 const char *replica_peer_address(const struct replica *replica, uint32_t member)
 {
     const char *told = peer_addresses_told(replica, member);
-    return told != NULL ? told : replica_member_info(replica, member)->peer;
+    return told != nullptr ? told : replica_member_info(replica, member)->peer;
 }
 
 uint32_t replica_tell_address(struct replica *replica,

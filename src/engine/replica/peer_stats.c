@@ -6,7 +6,8 @@
 static uint64_t read_clock_us(const struct replica *replica)
 {
     const struct replica_callbacks *callbacks = &replica->callbacks;
-    return callbacks->clock_us != NULL ? callbacks->clock_us() : replica->now_ms * 1000;
+    return callbacks->clock_us != nullptr ? callbacks->clock_us()
+                                          : replica->now_ms * 1000;
 }
 
 /* One heartbeat for each peer is timed at once. A marker queues behind other frames (A11). */

@@ -227,7 +227,7 @@ static uint64_t find_jump_end(const struct replica *replica)
         uint64_t room = minus(ORIGIN_REVISION_MAX, revision);
         return revision + smaller(settings->jump, room);
     }
-    uint64_t wall_us = settings->wall_us != NULL ? settings->wall_us() : 0;
+    uint64_t wall_us = settings->wall_us != nullptr ? settings->wall_us() : 0;
     return origin_is_clock_set(wall_us) ? origin_next_revision(revision, wall_us) : 0;
 }
 
@@ -256,7 +256,7 @@ static void maybe_jump(struct replica *replica)
             ? plan_adoption(replica)
             : (struct jump){.revision = find_first_revision(replica)};
     if (jump.revision != 0) {
-        struct cs_buffer payload = {0};
+        struct cs_buffer payload = {};
         jump_pack(&payload, jump);
         replica->levels.ballot = replica->view.promised; // a jump raises the level, too
         replica->levels.proposed_slot = effects_propose(replica, &payload, 0);
@@ -276,7 +276,7 @@ static void maybe_log_capacity(struct replica *replica)
     const uint64_t bytes = response_limit_choose(
         replica->kv, own_bytes != 0 ? own_bytes : replica_state_limit(replica).bytes_max);
     if (bytes != 0) {
-        struct cs_buffer payload = {0};
+        struct cs_buffer payload = {};
         capacity_pack(&payload, bytes);
         replica->levels.ballot = replica->view.promised;
         replica->levels.proposed_slot = effects_propose(replica, &payload, 0);

@@ -87,7 +87,7 @@ bool rejoin_admits(struct rejoin *rejoin,
 
 struct paxos_id rejoin_foreign(const struct rejoin *rejoin, uint64_t now_ms)
 {
-    return now_ms < rejoin->foreign_until_ms ? rejoin->foreign : (struct paxos_id){0};
+    return now_ms < rejoin->foreign_until_ms ? rejoin->foreign : (struct paxos_id){};
 }
 
 bool rejoin_is_superseded(const struct rejoin *rejoin, uint64_t now_ms)

@@ -36,7 +36,7 @@ void renewal_results_maybe_send(struct replica *replica, const struct slot_run *
           kv_may_concern_waiter(replica->kv, run->command))) {
         return;
     }
-    struct cs_buffer result = {0};
+    struct cs_buffer result = {};
     key_result_pack(&result, &response->result);
     buffer_append(&result, response->results.data, response->results.bytes);
     const struct wire_renewed renewed = {
@@ -92,7 +92,7 @@ static bool has_results(struct cs_view rest)
 
 void renewal_results_receive(struct replica *replica, const struct wire_renewed *renewed)
 {
-    if (renewed->boot == 0 && replica->observer.note_received != NULL) {
+    if (renewed->boot == 0 && replica->observer.note_received != nullptr) {
         const struct peer_note note = {renewed->from, renewed->request_id,
                                        renewed->branch != 0, renewed->result};
         replica->observer.note_received(replica->observer.context, &note);
@@ -100,7 +100,7 @@ void renewal_results_receive(struct replica *replica, const struct wire_renewed 
     }
     const struct write_item *item =
         inflight_find(&replica->inflight, renewed->request_id);
-    if (renewed->boot != replica->settings.core.boot || item == NULL) {
+    if (renewed->boot != replica->settings.core.boot || item == nullptr) {
         return; // meant for an earlier run, or the request has ended
     }
     const struct command command = write_item_command(item);

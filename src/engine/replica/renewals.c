@@ -49,7 +49,7 @@ void renewals_note_queued(struct replica *replica)
     }
     uint64_t time_ms = paxos_log_time(replica->core, replica->now_ms);
     struct write_item *item = TAILQ_LAST(&replica->writes.items, write_items);
-    for (; item != NULL && !item->is_timed;
+    for (; item != nullptr && !item->is_timed;
          item = TAILQ_PREV(item, write_items, in_queue)) {
         set_limits(replica->kv, item, time_ms);
         renewals->queue_limit_ms =
@@ -80,7 +80,7 @@ void renewals_note_left(struct replica *replica)
     if (!renewals->has_proposed && !is_idle) {
         return;
     }
-    const struct write_item *item = NULL;
+    const struct write_item *item = nullptr;
     renewals->has_proposed = false;
     renewals->queue_limit_ms = UINT64_MAX;
     TAILQ_FOREACH(item, &replica->writes.items, in_queue)

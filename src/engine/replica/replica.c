@@ -29,7 +29,7 @@ static void check_settings(const struct replica_settings *settings)
     CHECK(settings->batch_commands_max > 0);
     CHECK(settings->batch_commands_max <= LIMIT_BATCH_COMMANDS);
     CHECK(settings->batch_bytes_max <= LIMIT_ENTRY_BYTES);
-    CHECK(settings->address_book != NULL);
+    CHECK(settings->address_book != nullptr);
 }
 
 static void make_core(struct replica *replica, const struct paxos_recovered *recovered)
@@ -39,7 +39,7 @@ static void make_core(struct replica *replica, const struct paxos_recovered *rec
     replica->core_memory = alloc_aligned(16, core_bytes);
     replica->core = paxos_init(replica->core_memory, settings, recovered);
     replica->view = paxos_view_of(replica->core);
-    if (replica->callbacks.begun != NULL) {
+    if (replica->callbacks.begun != nullptr) {
         replica->callbacks.begun(replica->callbacks.context, settings, recovered,
                                  replica->core);
     }
@@ -94,7 +94,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     write_queue_init(&replica->writes);
     replica->renewals.queue_limit_ms = UINT64_MAX;
     replica->kv = kv_new();
-    CHECK(replica->kv != NULL);
+    CHECK(replica->kv != nullptr);
     keep_history(replica);
     apply_init(replica);
 
@@ -114,7 +114,7 @@ struct replica *replica_new(const struct replica_settings *settings,
 void replica_destroy(struct replica **replica_slot)
 {
     struct replica *replica = *replica_slot;
-    if (replica == NULL) {
+    if (replica == nullptr) {
         return;
     }
     CHECK(replica->writes.own_count + replica->inflight.count == 0);
@@ -131,7 +131,7 @@ void replica_destroy(struct replica **replica_slot)
     members_fini(&replica->members);
     free(replica->core_memory);
     free(replica);
-    *replica_slot = NULL;
+    *replica_slot = nullptr;
 }
 
 void replica_observe(struct replica *replica, const struct replica_observer *observer)
@@ -146,7 +146,7 @@ void replica_load(struct replica *replica, struct kv **kv)
     kv_destroy(&replica->kv);
     replica->kv = *kv;
     keep_history(replica);
-    *kv = NULL;
+    *kv = nullptr;
     kv_observe(replica->kv, replica->observer.key_changed, replica->observer.context);
     replica->saving.base_revision = kv_revision(replica->kv);
     replica->applied = replica->saving.base.slot;
@@ -161,7 +161,7 @@ struct kv *replica_loaded_state(struct replica *replica)
 {
     bool is_loaded =
         replica->applied > 0 && replica->applied == replica->saving.base.slot;
-    return is_loaded && !has_restored_base(replica) ? replica->kv : NULL;
+    return is_loaded && !has_restored_base(replica) ? replica->kv : nullptr;
 }
 
 struct history_chain *replica_loaded_chain(struct replica *replica)
@@ -187,7 +187,7 @@ bool replica_replay(struct replica *replica,
         return false;
     }
     struct shared *copy = shared_copy(payload);
-    payloads_put(&replica->payloads, entry, &copy, NULL);
+    payloads_put(&replica->payloads, entry, &copy, nullptr);
     return true;
 }
 
@@ -204,7 +204,7 @@ static void step(struct replica *replica, struct paxos_event event, uint64_t now
 {
     replica->now_ms = now_ms;
     event.now_ms = now_ms;
-    effects_step(replica, &event, NULL);
+    effects_step(replica, &event, nullptr);
 }
 
 static bool is_for_us(const struct replica *replica,
@@ -216,7 +216,7 @@ static bool is_for_us(const struct replica *replica,
     bool has_cluster = !id_is_none(own);
     bool is_snapshot = replica->frame.kind == WIRE_SNAPSHOT_ASK ||
                        replica->frame.kind == WIRE_SNAPSHOT_PART;
-    return (has_cluster || (is_snapshot && replica->settings.rank != NULL)) &&
+    return (has_cluster || (is_snapshot && replica->settings.rank != nullptr)) &&
            id_equal(cluster_id, own) && to == replica->settings.core.member_index &&
            mask_has(replica->view.peers & ~replica->members.too_old, from);
 }
@@ -266,14 +266,14 @@ void replica_on_frame(struct replica *replica,
                       uint64_t now_ms)
 {
     replica->now_ms = now_ms;
-    replica->members.sender = (struct frame_sender){0};
+    replica->members.sender = (struct frame_sender){};
     struct wire_frame *frame = &replica->frame;
     if (replica->halt != PAXOS_HALT_NONE) {
         return;
     }
     struct cs_view attached =
-        attachment != NULL ? shared_view(attachment) : view_of(NULL, 0);
-    enum wire_status status = attachment != NULL
+        attachment != nullptr ? shared_view(attachment) : view_of(nullptr, 0);
+    enum wire_status status = attachment != nullptr
                                   ? wire_unpack_head(bytes, attached, frame)
                                   : wire_unpack(bytes, frame);
     if (status != WIRE_OK) {
@@ -362,7 +362,7 @@ void replica_on_slice(struct replica *replica,
     if (replica->halt != PAXOS_HALT_NONE) {
         return;
     }
-    if (slice != NULL && slice->fault.first != 0 &&
+    if (slice != nullptr && slice->fault.first != 0 &&
         slice->fault.first <= replica->view.decided) {
         log_repair_begin(replica, &slice->fault);
     }
@@ -455,10 +455,10 @@ void replica_on_vanished(struct replica *replica, const char *name)
 
 void replica_on_space(struct replica *replica, const char *error)
 {
-    replica->has_space = error == NULL;
+    replica->has_space = error == nullptr;
     (void)snprintf(replica->space_error, sizeof replica->space_error, "%s",
-                   error == NULL ? "" : error);
-    if (error != NULL) {
+                   error == nullptr ? "" : error);
+    if (error != nullptr) {
         saves_want(replica); // compaction may free log files
     }
     const struct paxos_event event = {.type = PAXOS_EVENT_DISK_ROOM,

@@ -154,7 +154,7 @@ static bool is_due(const struct replica *replica)
 
 static bool is_time(const struct replica *replica)
 {
-    return replica->callbacks.order_snapshot != NULL && !replica->is_stopping &&
+    return replica->callbacks.order_snapshot != nullptr && !replica->is_stopping &&
            !replica_is_receiving(replica) && !replica_is_behind(replica) &&
            !replica->backlog.is_begun && replica->applied > replica->saving.base.slot &&
            replica->now_ms >= replica->saving.retry_at_ms && is_due(replica);
@@ -501,7 +501,7 @@ static bool awaits_audit(const struct replica *replica)
     bool is_needed = (saving->is_wanted || saving->is_hurried || saving->is_flawed ||
                       replica_owes_erasure(replica)) &&
                      replica->now_ms >= saving->durable_ms + AUDIT_GRACE_MS;
-    if (callbacks->first_unaudited == NULL || is_needed || space_ends_holds(replica) ||
+    if (callbacks->first_unaudited == nullptr || is_needed || space_ends_holds(replica) ||
         saving->log_bytes > held_log_bytes(replica)) {
         return false;
     }
@@ -530,8 +530,7 @@ static struct wal_keep find_keep(const struct replica *replica)
     }
     bool is_affordable =
         replica->has_space && !space->budget.is_short && !space->budget.is_crowded;
-    return replica->settings.absence_ms > 0 && is_affordable ? keep
-                                                             : (struct wal_keep){0};
+    return replica->settings.absence_ms > 0 && is_affordable ? keep : (struct wal_keep){};
 }
 
 /* The snapshot's slot may be decided by the other nodes and not yet be durable here. */

@@ -12,7 +12,7 @@ static struct paxos_message start_message(const struct replica *replica,
                                           struct paxos_ballot ballot,
                                           cs_slot first)
 {
-    struct paxos_message message = {0};
+    struct paxos_message message = {};
     paxos_stamp(replica->core, PAXOS_ENTRIES, to, &message);
     message.ballot = ballot;
     message.log.from = first - 1;
@@ -46,7 +46,7 @@ static struct replica_log_read *find_read(struct log_reads *reads, uint64_t cook
             return &reads->table[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static void serve_from_log(struct replica *replica, const struct paxos_serve *serve)
@@ -55,7 +55,7 @@ static void serve_from_log(struct replica *replica, const struct paxos_serve *se
     bool is_known = serve->first <= replica->view.length;
     cs_slot last = serve->last;
     last = is_known && last > replica->view.durable ? replica->view.durable : last;
-    if (read == NULL || last < serve->first) {
+    if (read == nullptr || last < serve->first) {
         return;
     }
     *read = (struct replica_log_read){
@@ -109,10 +109,10 @@ static void serve_after_lost(struct replica *replica,
 void serve_slice(struct replica *replica, uint64_t cookie, const struct wal_slice *slice)
 {
     struct replica_log_read *read = find_read(&replica->log_reads, cookie);
-    CHECK(cookie != 0 && read != NULL);
+    CHECK(cookie != 0 && read != nullptr);
     struct replica_log_read asked = *read;
-    *read = (struct replica_log_read){0};
-    if (slice == NULL) {
+    *read = (struct replica_log_read){};
+    if (slice == nullptr) {
         return; // the peer asks again
     }
     struct paxos_message message =

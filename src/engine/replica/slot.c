@@ -16,7 +16,7 @@ void slot_begin(struct slot_run *run,
     uint64_t capacity_bytes = 0;
     run->kv = kv; // the group is large, and needs no clearing
     run->time_ms = entry->time_ms;
-    run->reader = (struct reader){0};
+    run->reader = (struct reader){};
     run->left_count = run->group_count = run->applied_count = 0;
     if (!level_unpack(payload, &level) && !jump_unpack(payload, &jump) &&
         !capacity_unpack(payload, &capacity_bytes)) {
@@ -68,19 +68,20 @@ static const struct slot_command *peek(struct slot_run *run)
     if (run->applied_count == run->group_count) {
         decode_group(run);
     }
-    return run->applied_count < run->group_count ? &run->group[run->applied_count] : NULL;
+    return run->applied_count < run->group_count ? &run->group[run->applied_count]
+                                                 : nullptr;
 }
 
 bool slot_prepare(struct slot_run *run, uint64_t work)
 {
-    const struct slot_command *next = kv_is_saving(run->kv) ? peek(run) : NULL;
-    return next != NULL && kv_save_ahead(run->kv, &next->command, work);
+    const struct slot_command *next = kv_is_saving(run->kv) ? peek(run) : nullptr;
+    return next != nullptr && kv_save_ahead(run->kv, &next->command, work);
 }
 
 bool slot_next(struct slot_run *run)
 {
     const struct slot_command *next = peek(run);
-    if (next == NULL) {
+    if (next == nullptr) {
         return false;
     }
     run->applied_count++;

@@ -257,7 +257,7 @@ static void cancel(struct replica *replica)
         send_order(replica, (struct snapshot_order){.kind = ORDER_ABANDON});
         discard(replica);
     }
-    replica->receiver = (struct receiver){0};
+    replica->receiver = (struct receiver){};
 }
 
 void receiver_note_lost(struct replica *replica, uint32_t member)
@@ -302,7 +302,7 @@ static void repeat_or_leave(struct replica *replica)
 void receiver_tick(struct replica *replica)
 {
     struct receiver *receiver = &replica->receiver;
-    if (replica->callbacks.order_snapshot == NULL || receiver->stage == RECEIVE_DONE) {
+    if (replica->callbacks.order_snapshot == nullptr || receiver->stage == RECEIVE_DONE) {
         return;
     }
     if (find_least(replica) == 0) {

@@ -96,7 +96,7 @@ void sender_take_ask(struct replica *replica, const struct wire_snapshot_ask *as
         saves_note_copied(replica, ask->from);
         return;
     }
-    if (replica->callbacks.order_snapshot == NULL || is_reading) {
+    if (replica->callbacks.order_snapshot == nullptr || is_reading) {
         return;
     }
     // The newer the snapshot, the longer the log after it stays (S14).

@@ -98,7 +98,7 @@ uint64_t replica_reserve_bytes(const struct replica *replica)
 void space_flush(struct replica *replica)
 {
     struct space *space = &replica->space;
-    if (replica->callbacks.order_snapshot != NULL && !space->is_asking &&
+    if (replica->callbacks.order_snapshot != nullptr && !space->is_asking &&
         (replica->now_ms >= space->ask_at_ms ||
          kv_bytes(replica->kv) > space->asked_bytes + ASK_GROWTH_BYTES)) {
         const struct snapshot_order measure = {
@@ -113,7 +113,7 @@ void space_flush(struct replica *replica)
         space->ask_at_ms = replica->now_ms + ASK_MS;
         replica->callbacks.order_snapshot(replica->callbacks.context, &measure);
     }
-    if (space->capacity_bytes > 0 && replica->callbacks.limit_log != NULL) {
+    if (space->capacity_bytes > 0 && replica->callbacks.limit_log != nullptr) {
         limit_log(replica);
     }
 }

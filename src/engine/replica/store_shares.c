@@ -38,7 +38,7 @@ KEY_TREE_DEFINE(share_tree, team_share, name_of);
 static struct team_share *find_or_add(struct store_shares *shares, struct cs_view team)
 {
     struct team_share *share = share_tree_find(&shares->teams, team);
-    if (share == NULL) {
+    if (share == nullptr) {
         share = alloc_zeroed(1, sizeof *share + team.bytes);
         share->name_bytes = team.bytes;
         memcpy(share->name, team.data, team.bytes);
@@ -77,8 +77,8 @@ static enum store_zone zone_of(uint64_t bytes, uint64_t bytes_max)
 
 static void leave_zone(struct store_shares *shares, enum store_zone lower)
 {
-    struct team_share *share = NULL;
-    struct team_share *next = NULL;
+    struct team_share *share = nullptr;
+    struct team_share *next = nullptr;
     shares->zone = lower;
     RB_FOREACH_SAFE(share, share_tree, &shares->teams, next)
     {
@@ -157,7 +157,7 @@ static uint64_t find_ceiling(const struct store_shares *shares,
 {
     const struct team_share *share = share_tree_find(&shares->teams, team);
     const uint64_t bytes = shares->zone != STORE_IN_RESERVE ? kv_team_bytes(kv, team)
-                           : share != NULL                  ? share->entering_bytes
+                           : share != nullptr               ? share->entering_bytes
                                                             : 0;
     // Otherwise these bytes may include what the team has taken from the reserve already.
     const bool saw_entry = shares->has_watched &&
@@ -187,7 +187,7 @@ struct kv_team store_shares_find_grower(const struct store_shares *shares,
     for (struct kv_team team = {};
          shares->zone != STORE_ROOMY && kv_team_after(kv, team.name, &team);) {
         const struct team_share *share = share_tree_find(&shares->teams, team.name);
-        team.bytes = minus(team.bytes, share != NULL ? share->tight_bytes : 0);
+        team.bytes = minus(team.bytes, share != nullptr ? share->tight_bytes : 0);
         most = team.bytes > most.bytes ? team : most;
     }
     return most;
@@ -210,7 +210,7 @@ store_shares_charge(struct store_shares *shares, struct cs_view team, uint64_t b
 void store_shares_release(struct store_shares *shares, struct growth_charge *charge)
 {
     shares->pending_bytes -= charge->bytes;
-    if (charge->share != NULL) {
+    if (charge->share != nullptr) {
         charge->share->pending_bytes -= charge->bytes;
         maybe_remove(shares, charge->share);
     }

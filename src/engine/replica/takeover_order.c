@@ -22,8 +22,8 @@ const struct takeover_order *replica_takeover_order(const struct replica *replic
 /* Chooses the founder whose snapshot is fetched from the next tick on; NULL: none. */
 void replica_fetch_rank(struct replica *replica, const struct wire_rank *rank)
 {
-    replica->takeover.best = rank != NULL ? rank->from : replica->takeover.best;
-    replica->takeover.chosen = rank != NULL ? rank->origin : (struct paxos_id){0};
+    replica->takeover.best = rank != nullptr ? rank->from : replica->takeover.best;
+    replica->takeover.chosen = rank != nullptr ? rank->origin : (struct paxos_id){};
 }
 
 /* A rank expires, so that a founder that has stopped no longer counts as heard. */
@@ -58,7 +58,7 @@ void takeover_order_tick(struct replica *replica)
 {
     const struct paxos_config *config = paxos_config_of(replica->core);
     struct takeover_order *order = &replica->takeover;
-    if (replica->settings.rank == NULL || config->started != 0 ||
+    if (replica->settings.rank == nullptr || config->started != 0 ||
         replica->receiver.stage == RECEIVE_DONE) {
         return;
     }
@@ -67,7 +67,7 @@ void takeover_order_tick(struct replica *replica)
     // transfer of another one.
     bool fetches = !id_is_none(order->chosen) && config->member_count == 0 &&
                    (id_is_none(order->wanted) || id_equal(order->chosen, order->wanted));
-    order->wanted = fetches ? order->chosen : (struct paxos_id){0};
+    order->wanted = fetches ? order->chosen : (struct paxos_id){};
     order->has_fetched |= fetches;
 }
 

@@ -33,7 +33,7 @@ struct write_item *write_item_new(struct write_queue *queue,
     size_t bytes_max = command_bytes_max(command);
     size_t item_bytes = sizeof(struct write_item) + bytes_max;
     bool is_small = item_bytes <= SMALL_ITEM_BYTES;
-    struct write_item *item = is_small && queue->spare != NULL
+    struct write_item *item = is_small && queue->spare != nullptr
                                   ? take_spare(queue)
                                   : alloc_bytes(is_small ? SMALL_ITEM_BYTES : item_bytes);
     prefetch(queue->spare, is_small ? item_bytes : 0);
@@ -49,7 +49,7 @@ struct write_item *write_item_new(struct write_queue *queue,
 
 struct command write_item_command(const struct write_item *item)
 {
-    struct command command = {0};
+    struct command command = {};
     struct reader reader = reader_over(view_of(item->command, item->command_bytes), true);
     bool is_read = command_unpack(&reader, &command);
     CHECK(is_read); // packed here
@@ -84,25 +84,25 @@ void write_item_destroy(struct write_queue *queue, struct write_item **item)
     } else {
         free(*item);
     }
-    *item = NULL;
+    *item = nullptr;
 }
 
 void write_queue_init(struct write_queue *queue)
 {
-    *queue = (struct write_queue){0};
+    *queue = (struct write_queue){};
     TAILQ_INIT(&queue->items);
 }
 
 void write_queue_fini(struct write_queue *queue)
 {
     struct write_item *item = TAILQ_FIRST(&queue->items);
-    while (item != NULL) {
+    while (item != nullptr) {
         struct write_item *next = TAILQ_NEXT(item, in_queue);
         write_queue_remove(queue, item);
         free(item);
         item = next;
     }
-    while (queue->spare != NULL) {
+    while (queue->spare != nullptr) {
         free(take_spare(queue));
     }
     batch_fini(&queue->builder);
@@ -148,7 +148,7 @@ struct write_pack write_queue_pack(struct write_queue *queue,
                                    const struct replica_settings *limits)
 {
     struct batch_builder *builder = &queue->builder;
-    struct write_pack pack = {0};
+    struct write_pack pack = {};
     batch_start(builder);
     // Growing step by step would copy large commands again.
     uint64_t count = (uint64_t)queue->own_count + queue->foreign_count;
@@ -156,7 +156,7 @@ struct write_pack write_queue_pack(struct write_queue *queue,
     CHECK(queue->foreign_bytes <= queue->bytes);
     uint64_t bytes = queue->bytes + count * BATCH_ELEMENT_HEAD_BYTES_MAX;
     (void)buffer_reserve(&builder->bytes, smaller(bytes, limits->batch_bytes_max));
-    const struct write_item *item = NULL;
+    const struct write_item *item = nullptr;
     TAILQ_FOREACH(item, &queue->items, in_queue)
     {
         if (pack.count > 0 &&

@@ -39,14 +39,14 @@ static const struct user *find_team_token(const struct kv *kv,
                                           const struct command *command)
 {
     if (command->user == 0) {
-        return NULL;
+        return nullptr;
     }
     if (command->generation != 0) { // an account
         const struct cs_view team = kv_team_of(kv, command);
-        return team.bytes > 0 ? kv_user_by_name(kv, team) : NULL;
+        return team.bytes > 0 ? kv_user_by_name(kv, team) : nullptr;
     }
     const struct user *user = kv_user_by_id(kv, command->user);
-    return user != NULL && user->parent != NULL ? user->parent : user;
+    return user != nullptr && user->parent != nullptr ? user->parent : user;
 }
 
 /* A quota is for keys and leases: a team that has used it up can still replace its child tokens. */
@@ -56,7 +56,7 @@ static uint64_t find_quota(const struct kv *kv, const struct command *command)
     const uint32_t right = op_row_of(command->op.number)->right;
     const bool is_counted = right == NEEDS_WRITE || right == NEEDS_BRANCHES ||
                             command->op.number == OP_LEASE_GRANT;
-    return user != NULL && is_counted ? user->quota_bytes : 0;
+    return user != nullptr && is_counted ? user->quota_bytes : 0;
 }
 
 /*

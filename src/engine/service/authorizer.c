@@ -62,7 +62,7 @@ static const char *explain_denial(const struct authorizer *authorizer,
         return callers_is_undated(authorizer->callers, caller) ? NO_TIME : UNDECIDED;
     }
     const char *lapse = callers_find_lapse(authorizer->callers, caller);
-    if (lapse != NULL) {
+    if (lapse != nullptr) {
         return lapse;
     }
     if (caller->kind == CREDENTIAL_NAME && kind != DENIAL_MISSING) {
@@ -96,7 +96,7 @@ static void refuse_stranger(struct authorizer *authorizer,
     }
     authorizer->callers->denials[kind]++;
     responder->refused_count++;
-    usage_add_denial(&responder->usage, &(struct identity){0}, request);
+    usage_add_denial(&responder->usage, &(struct identity){}, request);
     audit_refusal(authorizer->audit, &subject, response.result.status,
                   replica_now_ms(authorizer->replica));
     responder->callbacks.respond(responder->callbacks.context, client, &response);
@@ -119,10 +119,10 @@ static bool await_barrier(struct authorizer *authorizer,
     }
     struct postponed_request *copy =
         postponed_add(authorizer->postponed, reason, from->client, request);
-    if (copy != NULL) {
+    if (copy != nullptr) {
         copy->barrier_id = barrier_want(authorizer->barrier);
     }
-    return copy != NULL;
+    return copy != nullptr;
 }
 
 /*
@@ -167,7 +167,7 @@ static bool may_miss_auth(const struct authorizer *authorizer)
 {
     const char *etcd_url = authorizer->settings->etcd_url;
     return kv_account_count(replica_state(authorizer->replica)) > 0 ||
-           (etcd_url != NULL && etcd_url[0] != '\0' &&
+           (etcd_url != nullptr && etcd_url[0] != '\0' &&
             replica_lag_ms(authorizer->replica) > BEHIND_MS);
 }
 
@@ -201,7 +201,8 @@ bool authorizer_judge(const struct authorizer *authorizer,
         callers_is_undated(authorizer->callers, &copy->request.caller);
     *out_status = CS_OK;
     if (!is_for_accounts(copy)) {
-        if (callers_find(authorizer->callers, &copy->request.caller, &identity) != NULL) {
+        if (callers_find(authorizer->callers, &copy->request.caller, &identity) !=
+            nullptr) {
             return true;
         }
         *out_status = has_passed && !is_undated ? CS_UNAUTHORIZED : CS_TIMED_OUT;
@@ -232,7 +233,7 @@ static void forbid(struct authorizer *authorizer,
     const struct audit_subject subject = {
         .user = asked->user,
         .request = request,
-        .key = missing->role != NULL ? missing->key : asked->key,
+        .key = missing->role != nullptr ? missing->key : asked->key,
     };
     struct error why;
     rights_explain(asked->user, request->command.op.number, missing, &why);
@@ -265,7 +266,7 @@ static bool has_rights(const struct user *user,
                        struct missing_right *out_missing)
 {
     const struct command *command = &request->command;
-    if (user->account == NULL || command->op.number != OP_WATCH ||
+    if (user->account == nullptr || command->op.number != OP_WATCH ||
         !request->watching.is_exact || command->op.key.bytes == 0) {
         return rights_suffice(user, command, branches, out_missing);
     }
@@ -309,13 +310,13 @@ static bool check_rights(struct authorizer *authorizer,
                          enum attempt attempt)
 {
     const struct command *command = &request->command;
-    bool is_limited = user != NULL && !user->is_admin;
+    bool is_limited = user != nullptr && !user->is_admin;
     bool is_logged = is_audited(authorizer, &command->op);
-    struct branches branches = {0};
-    struct audit_subject subject = {user, request, NULL, command->op.key};
-    struct missing_right missing = {0};
+    struct branches branches = {};
+    struct audit_subject subject = {user, request, nullptr, command->op.key};
+    struct missing_right missing = {};
     if ((is_limited || is_logged) && op_takes(command->op.number, TAKES_BRANCHES)) {
-        const char *reason = NULL;
+        const char *reason = nullptr;
         if (!branches_unpack(command->branches, authorizer->storage, &branches,
                              &reason)) {
             responder_refuse(authorizer->responder, from, CS_MALFORMED);
@@ -324,7 +325,7 @@ static bool check_rights(struct authorizer *authorizer,
         subject.branches = &branches;
         is_logged = is_logged && !txn_only_reads(&branches);
     }
-    if (user != NULL && !has_rights(user, request, &branches, &missing)) {
+    if (user != nullptr && !has_rights(user, request, &branches, &missing)) {
         if (is_refusal_final(authorizer, from, request, attempt)) {
             forbid(authorizer, from, &subject, &missing);
         }
@@ -365,7 +366,7 @@ static bool check_anonymous(struct authorizer *authorizer,
     }
     authorizer->callers->anonymous_count += right != NEEDS_NOTHING;
     return !is_audited(authorizer, &request->command.op) ||
-           check_rights(authorizer, from, request, NULL, attempt);
+           check_rights(authorizer, from, request, nullptr, attempt);
 }
 
 /* True if the caller's credential may stem from an `auth enable` that this node has not applied. */
@@ -401,7 +402,7 @@ static bool check_ignored(struct authorizer *authorizer,
     if ((request->caller.kind == CREDENTIAL_NAME ||
          kv_has_early_login_key(replica_state(authorizer->replica))) &&
         callers_find_account(authorizer->callers, &request->caller, &from->identity) !=
-            NULL) {
+            nullptr) {
         request->command.user = from->identity.user;
         request->command.generation = from->identity.generation;
     }
@@ -425,7 +426,7 @@ static bool check_stranger(struct authorizer *authorizer,
         inherited_leases_allow(authorizer->replica, request)) {
         from->identity.is_inherited = true;
         from->identity.visibility = SEES_REVISION;
-        return check_rights(authorizer, from, request, NULL, attempt);
+        return check_rights(authorizer, from, request, nullptr, attempt);
     }
     bool is_certain = attempt == ATTEMPT_CONFIRMED || (is_missing && is_secure);
     if (is_certain ||
@@ -521,7 +522,7 @@ static bool needs_present_rights(const struct authorizer *authorizer,
         callers_find(authorizer->callers, &request->caller, &identity);
     if (row->right == NEEDS_NOTHING || is_public_in_etcd(request, security) ||
         (security != SERVICE_OPEN && identity.root != 0) ||
-        (security == SERVICE_SECURE && user == NULL && !has_password)) {
+        (security == SERVICE_SECURE && user == nullptr && !has_password)) {
         return false;
     }
     // The status shows no key, and says why the node waits.
@@ -587,9 +588,9 @@ bool authorizer_check(struct authorizer *authorizer,
     }
     const struct user *user =
         is_token && security == SERVICE_OPEN
-            ? NULL
+            ? nullptr
             : callers_find(authorizer->callers, &request->caller, &from->identity);
-    if (user != NULL) {
+    if (user != nullptr) {
         return check_user(authorizer, from, request, user, attempt);
     }
     if (is_login || security == SERVICE_OPEN) {

@@ -16,7 +16,7 @@
 static void describe(const struct service *service, struct security_stats *out)
 {
     const struct service_callbacks *callbacks = &service->responder.callbacks;
-    if (callbacks->describe != NULL) {
+    if (callbacks->describe != nullptr) {
         callbacks->describe(callbacks->context, out);
     }
     const struct history_misses *misses = &service->responder.misses;
@@ -36,7 +36,7 @@ static void describe(const struct service *service, struct security_stats *out)
 /* Appends this node's own warnings, which the log and the peers both get. */
 static void collect_warnings(const struct service *service, struct cs_buffer *out)
 {
-    struct security_stats stats = {0};
+    struct security_stats stats = {};
     describe(service, &stats);
     (void)warnings_collect(service->replica, &service->settings, &stats, out);
 }
@@ -47,7 +47,7 @@ void service_collect_warnings(const struct service *service, struct cs_buffer *o
     struct overview overview;
     struct error clocks;
     collect_warnings(service, out);
-    overview_take(&service->peer_reports, (struct cs_view){0}, true, &overview);
+    overview_take(&service->peer_reports, (struct cs_view){}, true, &overview);
     if (overview_explain_clocks(&overview, &clocks)) {
         buffer_append(out, "clock", sizeof "clock");
         buffer_append(out, clocks.text, strlen(clocks.text) + 1);
@@ -60,12 +60,12 @@ void service_collect_warnings(const struct service *service, struct cs_buffer *o
  */
 void dispatch_report_to_peers(struct service *service)
 {
-    struct cs_buffer warnings = {0};
+    struct cs_buffer warnings = {};
     collect_warnings(service, &warnings);
     peer_reports_send(&service->peer_reports, view_of_buffer(&warnings));
     buffer_fini(&warnings);
     struct overview overview;
-    overview_take(&service->peer_reports, (struct cs_view){0}, true, &overview);
+    overview_take(&service->peer_reports, (struct cs_view){}, true, &overview);
     service->reads.times.is_out_of_sync = mask_has(
         overview.out_of_sync, replica_settings_of(service->replica)->core.member_index);
 }
@@ -113,17 +113,17 @@ static void serve_local(struct service *service,
                         const struct requester *from,
                         const struct request *request)
 {
-    struct security_stats stats = {0};
+    struct security_stats stats = {};
     const struct user *user = callers_user_of(&service->callers, &from->identity);
-    struct cs_buffer warnings = {0};
+    struct cs_buffer warnings = {};
     uint32_t warning_count = 0;
-    struct overview overview = {0};
+    struct overview overview = {};
     if (op_row_of(request->command.op.number)->right == NEEDS_MONITOR) {
-        stats.hides_users = user == NULL;
+        stats.hides_users = user == nullptr;
         describe(service, &stats);
         warning_count =
             warnings_collect(service->replica, &service->settings, &stats, &warnings);
-        overview_take(&service->peer_reports, view_of_buffer(&warnings), user != NULL,
+        overview_take(&service->peer_reports, view_of_buffer(&warnings), user != nullptr,
                       &overview);
     }
     const struct status_facts facts = {
@@ -148,10 +148,10 @@ static void serve_local(struct service *service,
     };
     if (request->command.op.number == OP_PERMIT &&
         request->command.op.amount == PERMIT_BACKUP_SENT &&
-        (user == NULL || user->is_admin)) {
+        (user == nullptr || user->is_admin)) {
         peer_reports_note_backup(&service->peer_reports);
     }
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     enum cs_status status = CS_OK;
     if (request->caller.asks_name) {
         const struct cs_view name = callers_identify(user, &request->caller).name;
@@ -172,7 +172,7 @@ static void serve_local(struct service *service,
 
 static void serve_cluster(struct service *service, const struct requester *from)
 {
-    struct cs_buffer report = {0};
+    struct cs_buffer report = {};
     cluster_write_report(service->replica, from->identity.visibility,
                          etcd_admission_serves(&service->etcd_admission), &report);
     responder_send_public(&service->responder, from, CS_OK, view_of_buffer(&report));
@@ -189,7 +189,7 @@ static void serve_bootstrap(struct service *service,
 {
     const struct service_callbacks *callbacks = &service->responder.callbacks;
     bool is_root = from->identity.root != 0;
-    if (callbacks->bootstrap == NULL ||
+    if (callbacks->bootstrap == nullptr ||
         (!is_root && service->settings.security == SERVICE_SECURE)) {
         responder_refuse_text(
             &service->responder, from, CS_FORBIDDEN,
@@ -201,7 +201,7 @@ static void serve_bootstrap(struct service *service,
         op->key, op->value, is_root,
         .may_order = is_root || !kv_auth_is_enabled(replica_state(service->replica)) ||
                      paxos_config_of(replica_core(service->replica))->started == 0};
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     enum cs_status status = callbacks->bootstrap(callbacks->context, &call, &text);
     responder_send_public(&service->responder, from, status, view_of_buffer(&text));
     buffer_fini(&text);
@@ -273,7 +273,7 @@ static bool passes_brakes(struct service *service,
     bool passes = brakes_admit(&service->brakes, &from->identity, request, &why);
     if (!passes) {
         usage_offer(&service->responder.usage, &from->identity, &request->command,
-                    &(struct response){0});
+                    &(struct response){});
         responder_refuse_text(&service->responder, from, CS_OVERLOADED, why.text);
     }
     return passes;
@@ -339,7 +339,7 @@ void service_on_request(struct service *service,
     } else if (request->command.op.number == OP_CANCEL) {
         const struct request_name name = {client, request->ticket};
         struct wait_entry *entry = wait_index_find(&service->responder.index, name);
-        if (entry != NULL) {
+        if (entry != nullptr) {
             endings_end(service, entry, ENDING_CANCEL);
         }
     } else if (!request->is_etcd ||
@@ -369,8 +369,8 @@ static bool judge(const struct service *service,
 
 void dispatch_serve_postponed(struct service *service, uint64_t now_ms)
 {
-    struct postponed_request *next = postponed_next(&service->postponed, NULL);
-    while (next != NULL) {
+    struct postponed_request *next = postponed_next(&service->postponed, nullptr);
+    while (next != nullptr) {
         struct postponed_request *copy = next;
         enum cs_status status = CS_OK;
         next = postponed_next(&service->postponed, copy);
@@ -397,10 +397,10 @@ void dispatch_serve_postponed(struct service *service, uint64_t now_ms)
 /* Keeps the engine from sleeping while a postponed request could be served or refused. */
 bool dispatch_has_work(const struct service *service)
 {
-    const struct postponed_request *copy = postponed_next(&service->postponed, NULL);
+    const struct postponed_request *copy = postponed_next(&service->postponed, nullptr);
     enum cs_status status = CS_OK;
-    while (copy != NULL && !judge(service, copy, &status)) {
+    while (copy != nullptr && !judge(service, copy, &status)) {
         copy = postponed_next(&service->postponed, copy);
     }
-    return copy != NULL;
+    return copy != nullptr;
 }

@@ -11,14 +11,14 @@ static void end_waiter(struct service *service, struct waiter *waiter, enum endi
 {
     if (why == ENDING_CANCEL) {
         waiter->wait_until_ms = 0; // it is not held again
-        if (waiter->item != NULL) {
+        if (waiter->item != nullptr) {
             write_path_cancel(&service->writes, waiter);
         } else if (waiter->state == WAITER_HELD) {
             read_path_finish(&service->reads, waiter);
         }
     } else if (waiter->state != WAITER_HELD) {
         responder_finish_late(&service->responder, waiter);
-    } else if (waiter->item != NULL) {
+    } else if (waiter->item != nullptr) {
         write_path_expire(&service->writes, waiter);
     } else { // a partitioned node cannot know that the key is unchanged
         long_polls_resume(&service->polls, waiter, WAITER_BARRIER);
@@ -72,14 +72,15 @@ void endings_end(struct service *service, struct wait_entry *entry, enum ending 
 /* Waiters keep their deadlines in their own table, whose list costs a put less than a tree. */
 void endings_expire(struct service *service, uint64_t until_ms)
 {
-    struct waiter *waiter = NULL;
+    struct waiter *waiter = nullptr;
     while (replica_halt(service->replica) == PAXOS_HALT_NONE &&
-           (waiter = waiters_first_due(&service->responder.waiters, until_ms)) != NULL) {
+           (waiter = waiters_first_due(&service->responder.waiters, until_ms)) !=
+               nullptr) {
         end_waiter(service, waiter, ENDING_DEADLINE);
     }
     for (uint32_t i = 0; i < TURN_DEADLINES; i++) {
-        struct wait_entry *first = wait_index_next(&service->responder.index, NULL);
-        if (first == NULL ||
+        struct wait_entry *first = wait_index_next(&service->responder.index, nullptr);
+        if (first == nullptr ||
             first->deadline_ms.number > replica_now_ms(service->replica)) {
             return;
         }
@@ -90,8 +91,8 @@ void endings_expire(struct service *service, uint64_t until_ms)
 /* Ends the requests that wait in one place, so that they do not delay the node's stop. */
 void endings_stop(struct service *service, enum wait_place place)
 {
-    struct wait_entry *next = wait_index_next(&service->responder.index, NULL);
-    for (struct wait_entry *entry = next; entry != NULL; entry = next) {
+    struct wait_entry *next = wait_index_next(&service->responder.index, nullptr);
+    for (struct wait_entry *entry = next; entry != nullptr; entry = next) {
         next = wait_index_next(&service->responder.index, entry);
         if (entry->place == place) {
             endings_end(service, entry, ENDING_STOP);

@@ -71,7 +71,7 @@ void etcd_admission_flush(struct etcd_admission *admission)
 {
     const struct replica *replica = admission->replica;
     bool is_used = view_of_text(admission->settings->etcd_url).bytes > 0 ||
-                   find_oldest(admission) != NULL;
+                   find_oldest(admission) != nullptr;
     if (admission->barrier_id == 0 && is_used) {
         admission->barrier_id = barrier_want(admission->barrier);
     }
@@ -150,7 +150,7 @@ void etcd_admission_refuse(struct etcd_admission *admission,
 static bool has_ready(const struct etcd_admission *admission)
 {
     const struct postponed_request *oldest = find_oldest(admission);
-    return oldest != NULL && !must_wait(admission, &oldest->request);
+    return oldest != nullptr && !must_wait(admission, &oldest->request);
 }
 
 bool etcd_admission_check(struct etcd_admission *admission,
@@ -167,7 +167,7 @@ bool etcd_admission_check(struct etcd_admission *admission,
     if (replica_is_stopping(admission->replica)) {
         etcd_admission_refuse(admission, client, request, CS_STOPPING);
     } else if (postponed_add(admission->postponed, POSTPONED_FOR_ETCD, client, request) ==
-               NULL) {
+               nullptr) {
         etcd_admission_refuse(admission, client, request, CS_TIMED_OUT);
     }
     return false;

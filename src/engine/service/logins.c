@@ -44,7 +44,7 @@ static void forget(struct logins *logins, struct login *login)
     logins->count--;
     limit_return(&login->share);
     usage_row_of(&logins->responder->usage, &login->from.identity)->waiting--;
-    logins->change = logins->change == login ? NULL : logins->change;
+    logins->change = logins->change == login ? nullptr : logins->change;
     OPENSSL_cleanse(login->password, sizeof login->password);
     free(login);
 }
@@ -52,7 +52,7 @@ static void forget(struct logins *logins, struct login *login)
 /* Allocates the queues on first use, because they are large and most nodes never see a password. */
 static struct login_queue *open_queue(struct logins *logins)
 {
-    if (logins->queue == NULL) {
+    if (logins->queue == nullptr) {
         logins->queue = alloc_zeroed(1, sizeof *logins->queue);
         struct password_cache *cache = &logins->queue->cache;
         for (size_t i = 0; i < sizeof cache->salt / sizeof *cache->salt; i++) {
@@ -89,7 +89,7 @@ static struct login *add(struct logins *logins,
     login_queue_enter(logins->queue, login, stage);
     logins->count++;
     struct limit_claim claim = {RESOURCE_LOGINS,
-                                .caller = callers_identify(NULL, &request->caller)};
+                                .caller = callers_identify(nullptr, &request->caller)};
     claim.caller.user =
         caller_user_of(given->user); // guesses at one password must not block the others
     login->share = limit_hold(&claim);
@@ -141,7 +141,7 @@ static void deny(struct logins *logins, struct login *login, enum auth_verdict v
 {
     const struct kv *kv = replica_state(logins->replica);
     const struct account *account = kv_account_by_name(kv, name_of(login));
-    if (!kv_auth_is_enabled(kv) || kv_login_key(kv) == NULL) {
+    if (!kv_auth_is_enabled(kv) || kv_login_key(kv) == nullptr) {
         // After AUTH_NOT_ENABLED a client goes on without a credential.
         bool is_secure = logins->settings->security == SERVICE_SECURE;
         verdict = is_secure ? AUTH_BAD_PASSWORD : AUTH_NOT_ENABLED;
@@ -149,9 +149,9 @@ static void deny(struct logins *logins, struct login *login, enum auth_verdict v
     const struct request request = {.command.op.number = OP_LOGIN,
                                     .caller.address =
                                         view_of(login->address, login->address_bytes)};
-    const struct audit_subject subject = {.request = &request,
-                                          .key = account != NULL ? account->name
-                                                                 : view_of(NULL, 0)};
+    const struct audit_subject subject = {
+        .request = &request,
+        .key = account != nullptr ? account->name : view_of(nullptr, 0)};
     if (verdict != AUTH_NOT_ENABLED) {
         logins->responder->callers->denials[DENIAL_UNKNOWN]++;
         audit_refusal(logins->responder->audit, &subject, CS_UNAUTHORIZED,
@@ -201,9 +201,9 @@ static bool is_too_costly(const struct logins *logins, struct cs_view hash)
 /* Empty: no password is right. Finding that out takes as long as any other check. */
 static struct cs_view hash_of(const struct logins *logins, const struct account *account)
 {
-    bool is_usable = account != NULL && password_cost_of(account->hash) != 0 &&
+    bool is_usable = account != nullptr && password_cost_of(account->hash) != 0 &&
                      !is_too_costly(logins, account->hash);
-    return is_usable ? account->hash : view_of(NULL, 0);
+    return is_usable ? account->hash : view_of(nullptr, 0);
 }
 
 /*
@@ -215,14 +215,14 @@ static bool is_eligible(const struct logins *logins, const struct login *login)
     const struct kv *kv = replica_state(logins->replica);
     return kv_auth_is_enabled(kv) || (login->from.identity.is_etcd &&
                                       logins->settings->security != SERVICE_SECURE &&
-                                      kv_account_by_name(kv, name_of(login)) != NULL);
+                                      kv_account_by_name(kv, name_of(login)) != nullptr);
 }
 
 static bool lacks_key(const struct logins *logins, const struct login *login)
 {
     const struct kv *kv = replica_state(logins->replica);
     bool has_key =
-        kv_auth_is_enabled(kv) ? kv_login_key(kv) != NULL : kv_has_early_login_key(kv);
+        kv_auth_is_enabled(kv) ? kv_login_key(kv) != nullptr : kv_has_early_login_key(kv);
     return !has_key && is_eligible(logins, login);
 }
 
@@ -235,7 +235,7 @@ static void judge(struct logins *logins, struct login *login)
         deny(logins, login, AUTH_NOT_ENABLED);
         return;
     }
-    if (account != NULL && account->has_no_password) {
+    if (account != nullptr && account->has_no_password) {
         deny(logins, login, AUTH_PASSWORD_UNUSED);
         return;
     }
@@ -245,7 +245,7 @@ static void judge(struct logins *logins, struct login *login)
         &logins->queue->cache, &login->attempt, login->sender, now_of(logins));
     if (result == PASSWORD_ATTEMPT_OPEN) {
         login_queue_move(logins->queue, login, LOGIN_QUEUED);
-    } else if (result == PASSWORD_ATTEMPT_RIGHT && account != NULL) {
+    } else if (result == PASSWORD_ATTEMPT_RIGHT && account != nullptr) {
         admit(logins, login, account);
     } else {
         deny(logins, login, AUTH_BAD_PASSWORD);
@@ -254,7 +254,7 @@ static void judge(struct logins *logins, struct login *login)
 
 static bool has_zero(struct cs_view text)
 {
-    return text.bytes > 0 && memchr(text.data, 0, text.bytes) != NULL;
+    return text.bytes > 0 && memchr(text.data, 0, text.bytes) != nullptr;
 }
 
 void logins_add(struct logins *logins,
@@ -264,7 +264,7 @@ void logins_add(struct logins *logins,
     struct auth_change given = {.user = request->command.op.key,
                                 .secret = request->command.op.value};
     if (responder_is_closed(logins->responder, from) ||
-        logins->responder->callbacks.start_password == NULL) {
+        logins->responder->callbacks.start_password == nullptr) {
         refuse_stranger(logins, from, CS_STOPPING, "");
         return;
     }
@@ -298,7 +298,7 @@ static void propose(struct logins *logins,
         }
         change.secret = view_of(key, sizeof key);
     }
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     auth_change_pack(&value, &change);
     request.command.op =
         (struct operation){.number = OP_AUTH_CHANGE, .value = view_of_buffer(&value)};
@@ -314,14 +314,14 @@ static const char *find_refusal(const struct logins *logins,
         return STAYS_ON;
     }
     if (change->secret_kind != SECRET_PASSWORD) {
-        return is_too_costly(logins, change->secret) ? COSTLY_HASH : NULL;
+        return is_too_costly(logins, change->secret) ? COSTLY_HASH : nullptr;
     }
     if (change->user.bytes > LIMIT_ACCOUNT_NAME_BYTES) {
         return auth_verdict_text(AUTH_BAD_NAME);
     }
     return change->secret.bytes > PASSWORD_BYTES_MAX || has_zero(change->secret)
                ? LONG_PASSWORD
-               : NULL;
+               : nullptr;
 }
 
 void logins_add_change(struct logins *logins,
@@ -335,9 +335,9 @@ void logins_add_change(struct logins *logins,
         change.action == AUTH_USER_ADD || change.action == AUTH_USER_PASSWORD;
     const char *refusal = find_refusal(logins, &change);
     if (!is_valid || (!has_password && change.secret_kind != SECRET_STORED) ||
-        responder->callbacks.start_password == NULL) {
+        responder->callbacks.start_password == nullptr) {
         responder_refuse(responder, from, CS_MALFORMED);
-    } else if (refusal != NULL) {
+    } else if (refusal != nullptr) {
         responder_refuse_text(responder, from, CS_CHANGE_REFUSED, refusal);
     } else if (change.secret_kind != SECRET_PASSWORD) {
         propose(logins, from, *request, change);
@@ -464,7 +464,7 @@ void logins_take_job(struct logins *logins, const struct password_job *job)
     logins->job_count--;
     if (own->is_change) {
         logins->is_hashing = false;
-        if (logins->change != NULL) {
+        if (logins->change != nullptr) {
             finish_change(logins, logins->change, job);
         }
         return;

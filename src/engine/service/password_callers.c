@@ -40,8 +40,8 @@ static struct known_password *find_entry(struct password_callers *passwords,
     enum { SALT_BYTES = sizeof passwords->salt, HEAD_BYTES = SALT_BYTES + 1 };
     uint8_t input[HEAD_BYTES + UINT8_MAX + PASSWORD_CREDENTIAL_BYTES_MAX];
     const struct cs_view address = caller->address;
-    struct cs_view password = {0};
-    if (passwords->known == NULL) {
+    struct cs_view password = {};
+    if (passwords->known == nullptr) {
         passwords->known = alloc_zeroed(PASSWORDS_KNOWN_MAX, sizeof *passwords->known);
         passwords->salt[0] = passwords->logins->responder->callbacks.draw();
         passwords->salt[1] = passwords->logins->responder->callbacks.draw();
@@ -55,7 +55,7 @@ static struct known_password *find_entry(struct password_callers *passwords,
            caller->credential.bytes);
     (void)password_unpack(caller->credential, &password);
     uint64_t place = digest_64(input, bytes - password.bytes, passwords->salt[0]);
-    CHECK(SHA256(input, bytes, out_digest) != NULL);
+    CHECK(SHA256(input, bytes, out_digest) != nullptr);
     OPENSSL_cleanse(input, bytes);
     return &passwords->known[place % PASSWORDS_KNOWN_MAX];
 }
@@ -70,7 +70,8 @@ static bool use_known(struct password_callers *passwords, struct caller *caller)
     known.kind = CREDENTIAL_KEPT_LOGIN;
     known.credential = view_of(entry->token, LOGIN_BYTES);
     if (CRYPTO_memcmp(entry->digest, digest, sizeof digest) != 0 ||
-        callers_find(passwords->logins->responder->callers, &known, &identity) == NULL) {
+        callers_find(passwords->logins->responder->callers, &known, &identity) ==
+            nullptr) {
         memset(entry, 0, sizeof *entry);
         return false;
     }
@@ -96,7 +97,7 @@ static void refuse(const struct password_callers *passwords,
 static void drop_credential(struct caller *caller)
 {
     caller->kind = CREDENTIAL_NONE;
-    caller->credential = view_of(NULL, 0);
+    caller->credential = view_of(nullptr, 0);
 }
 
 /* Only a cluster with accounts can be about to enable auth. Proxies send passwords of their own. */
@@ -104,7 +105,7 @@ static bool is_ignored(const struct logins *logins, const struct request *reques
 {
     const struct kv *kv = replica_state(logins->replica);
     return op_row_of(request->command.op.number)->right == NEEDS_NOTHING ||
-           logins->responder->callbacks.start_password == NULL ||
+           logins->responder->callbacks.start_password == nullptr ||
            request->caller.credential.bytes == 0 ||
            request->caller.credential.bytes > PASSWORD_CREDENTIAL_BYTES_MAX ||
            (!kv_auth_is_enabled(kv) &&
@@ -125,11 +126,14 @@ bool password_callers_replace(struct password_callers *passwords,
     }
     struct postponed_request *copy =
         postponed_add(passwords->postponed, POSTPONED_FOR_PASSWORD, client, request);
-    if (copy == NULL) {
+    if (copy == nullptr) {
         refuse(passwords, client, request, CS_OVERLOADED);
         return false;
     }
-    const struct requester from = {OWN_CLIENT, (uintptr_t)copy, {.is_node = true}, NULL};
+    const struct requester from = {OWN_CLIENT,
+                                   (uintptr_t)copy,
+                                   {.is_node = true},
+                                   nullptr};
     struct request login = {.caller = request->caller, .timeout_ms = request->timeout_ms};
     login.command.op.key =
         password_unpack(request->caller.credential, &login.command.op.value);
@@ -176,7 +180,7 @@ void password_callers_refuse(const struct password_callers *passwords,
 {
     const struct request_name name = {OWN_CLIENT, (uintptr_t)copy};
     struct wait_entry *own = wait_index_find(passwords->postponed->index, name);
-    if (own != NULL) {
+    if (own != nullptr) {
         logins_refuse(passwords->logins, own->name.owner, CS_TIMED_OUT);
     }
     // The front cannot count this: it does not see whether a limit of the engine came first.
@@ -184,7 +188,7 @@ void password_callers_refuse(const struct password_callers *passwords,
         copy->request.timeout_ms == PASSWORD_NO_WAIT_MS) {
         (void)limit_count_refusal(RESOURCE_HTTP_LOGINS);
     }
-    usage_add_denial(&passwords->logins->responder->usage, &(struct identity){0},
+    usage_add_denial(&passwords->logins->responder->usage, &(struct identity){},
                      &copy->request);
     refuse(passwords, copy->client, &copy->request, status);
 }

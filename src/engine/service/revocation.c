@@ -20,7 +20,7 @@ static void visit_waiter(struct responder *responder, struct waiter *waiter)
     if (waiter_has_ordered(waiter)) {
         visit_order(responder, waiter);
     } else if (waiter->state != WAITER_FREE &&
-               (waiter->item == NULL || !write_item_is_in_flight(waiter->item))) {
+               (waiter->item == nullptr || !write_item_is_in_flight(waiter->item))) {
         (void)responder_maybe_end_revoked(responder, waiter);
     }
 }
@@ -29,7 +29,7 @@ static void visit_waiter(struct responder *responder, struct waiter *waiter)
 static void visit_watcher(struct watches *watches)
 {
     struct watcher *watcher = TAILQ_FIRST(&watches->all);
-    if (watcher != NULL && !watches_maybe_end_revoked(watches, watcher)) {
+    if (watcher != nullptr && !watches_maybe_end_revoked(watches, watcher)) {
         struct callers *callers = watches->responder->callers;
         callers_note_use(callers, callers_user_of(callers, &watcher->identity));
         TAILQ_REMOVE(&watches->all, watcher, all_links);
@@ -82,7 +82,7 @@ void revocation_flush(struct revocation *revocation)
             revocation->is_sweeping = false;
         }
     }
-    if (!revocation->is_sweeping && responder->callbacks.revoked != NULL) {
+    if (!revocation->is_sweeping && responder->callbacks.revoked != nullptr) {
         responder->callbacks.revoked(responder->callbacks.context);
     }
 }

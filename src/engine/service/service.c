@@ -50,8 +50,8 @@ static void log_deletion(struct service *service,
     }
     const struct waiter *waiter = waiters_find(&responder->waiters, request_id);
     const struct cs_view user = kv_author_of(replica_state(responder->replica), command);
-    struct caller caller = {0};
-    if (waiter != NULL) {
+    struct caller caller = {};
+    if (waiter != nullptr) {
         const struct usage_row *row = usage_row_of(&responder->usage, &waiter->identity);
         caller = (struct caller){.credential = view_of(row->name, row->name_bytes),
                                  .address = view_of(row->address, row->address_bytes)};
@@ -65,10 +65,10 @@ static void log_command(struct service *service,
                         const struct response *response,
                         struct waiter *waiter)
 {
-    struct audit_entry *begun = waiter != NULL ? waiter->audit_entry : NULL;
-    if (audit_command(&service->audit, command, response, begun) && begun != NULL) {
+    struct audit_entry *begun = waiter != nullptr ? waiter->audit_entry : nullptr;
+    if (audit_command(&service->audit, command, response, begun) && begun != nullptr) {
         free(begun);
-        waiter->audit_entry = NULL;
+        waiter->audit_entry = nullptr;
     }
 }
 
@@ -80,7 +80,7 @@ static void command_applied(void *context,
     struct service *service = context;
     uint32_t number = command->op.number;
     // A transaction that has deleted keys may have broken a lock (K20).
-    bool has_deleted = response->effect != NULL && response->effect->deleted_count > 0;
+    bool has_deleted = response->effect != nullptr && response->effect->deleted_count > 0;
     bool is_of_keys =
         number == OP_PUT || number == OP_DELETE || (number == OP_TXN && !has_deleted);
     if (service->settings.audits_writes || !is_of_keys) { // saves plain writes the call
@@ -110,7 +110,7 @@ static void command_applied(void *context,
         lock_undo_note_applied(&service->undo, request_id, &response->result);
     }
     struct waiter *waiter = waiters_find(&service->responder.waiters, request_id);
-    if (waiter != NULL) { // otherwise it has timed out
+    if (waiter != nullptr) { // otherwise it has timed out
         write_path_finish(&service->writes, waiter, response);
     }
 }
@@ -139,9 +139,9 @@ static void write_refused(void *context, uint64_t request_id, enum cs_status sta
 /* Continues the requests whose barrier or minimum revision has been reached. */
 static void serve_passed(struct service *service)
 {
-    struct waiter *waiter = NULL;
-    while ((waiter = barrier_take_passed(&service->barrier)) != NULL) {
-        if (waiter->item != NULL) {
+    struct waiter *waiter = nullptr;
+    while ((waiter = barrier_take_passed(&service->barrier)) != nullptr) {
+        if (waiter->item != nullptr) {
             write_path_conclude(&service->writes, waiter);
         } else if (waiter->operation == OP_SNAPSHOT) {
             backups_confirm(&service->backups, waiter);
@@ -167,7 +167,7 @@ static bool snapshot_read(void *context,
     struct service *service = context;
     const struct waiter *waiter = waiters_find(&service->responder.waiters, request_id);
     // etcd's Snapshot call reports its own backups, with PERMIT_BACKUP_SENT.
-    if (waiter != NULL && !waiter->identity.is_etcd && part->data.bytes > 0 &&
+    if (waiter != nullptr && !waiter->identity.is_etcd && part->data.bytes > 0 &&
         part->offset + part->data.bytes == part->bytes) {
         peer_reports_note_backup(&service->peer_reports);
     }
@@ -254,7 +254,7 @@ static void connect_parts(struct service *service)
     service->reads.times.replica = replica;
     responder->misses.timeline = &service->reads.times.timeline;
     service->reads.times.wall_us =
-        service->settings.records_times ? responder->callbacks.wall_us : NULL;
+        service->settings.records_times ? responder->callbacks.wall_us : nullptr;
     service->pins = (struct revision_pins){.replica = replica, .responder = responder};
     service->writes = (struct write_path){.replica = replica,
                                           .responder = responder,
@@ -359,12 +359,12 @@ static void drop_response(void *context, uint64_t client, struct response *respo
 void service_destroy(struct service **service_slot)
 {
     struct service *service = *service_slot;
-    if (service == NULL) {
+    if (service == nullptr) {
         return;
     }
     // The fronts are closed by now, so the requests end without a response or an audit line.
     service->responder.callbacks.respond = drop_response;
-    service->responder.callbacks.audit = NULL;
+    service->responder.callbacks.audit = nullptr;
     endings_stop_all(service);
     waiters_fini(&service->responder.waiters);
     charges_fini(&service->responder.charges);
@@ -385,7 +385,7 @@ void service_destroy(struct service **service_slot)
     buffer_fini(&service->reads.memory.page);
     timeline_fini(&service->reads.times.timeline);
     free(service);
-    *service_slot = NULL;
+    *service_slot = nullptr;
 }
 
 /* ---- credentials ---- */
@@ -413,14 +413,14 @@ service_identify(struct service *service, const struct caller *caller, uint64_t 
 {
     struct identity identity;
     const struct user *user = callers_find(&service->callers, caller, &identity);
-    if (user != NULL) { // an open node would give it all rights (B3)
+    if (user != nullptr) { // an open node would give it all rights (B3)
         bool is_limited = !user->is_admin && service->settings.security == SERVICE_OPEN;
         return is_limited ? SERVICE_UNKNOWN : SERVICE_KNOWN;
     }
-    if (callers_find_lapse(&service->callers, caller) != NULL) {
+    if (callers_find_lapse(&service->callers, caller) != nullptr) {
         return SERVICE_KNOWN; // a refused handshake could not say why (U16, U18)
     }
-    if (barrier == NULL) {
+    if (barrier == nullptr) {
         return SERVICE_UNKNOWN;
     }
     if (*barrier == 0) {
@@ -455,15 +455,15 @@ static void refuse_held(struct responder *responder, enum cs_status status)
 static void serve_woken(struct service *service)
 {
     const struct long_polls *polls = &service->polls;
-    struct waiter *waiter = NULL;
+    struct waiter *waiter = nullptr;
     enum cs_status refusal = replica_refusal(service->replica, LONG_POLLS_NO_QUORUM_MS);
     if (long_polls_has_held(polls) && refusal != CS_OK) {
         refuse_held(&service->responder, refusal);
     }
     write_path_refuse_returned(&service->writes);
-    while ((waiter = polls->woken.first) != NULL) {
+    while ((waiter = polls->woken.first) != nullptr) {
         waiter_list_remove(waiter);
-        if (waiter->item != NULL) { // a retry: it gets the stored response (K5)
+        if (waiter->item != nullptr) { // a retry: it gets the stored response (K5)
             write_path_retry(&service->writes, waiter);
         } else {
             read_path_serve(&service->reads, waiter);
@@ -546,7 +546,7 @@ uint64_t service_next_tick_ms(const struct service *service)
 {
     const struct waiters *waiters = &service->responder.waiters;
     uint64_t now_ms = replica_now_ms(service->replica);
-    if (service->writes.deletions.waiting.first != NULL ||
+    if (service->writes.deletions.waiting.first != nullptr ||
         read_path_has_work(&service->reads) ||
         revocation_has_work(&service->revocation) || dispatch_has_work(service)) {
         return now_ms;
@@ -559,8 +559,8 @@ uint64_t service_next_tick_ms(const struct service *service)
     }
     next_ms = smaller(next_ms, watches_next_ms(&service->watches));
     next_ms = smaller(next_ms, admission_next_ms(&service->admission));
-    const struct wait_entry *first = wait_index_next(&service->responder.index, NULL);
-    next_ms = smaller(next_ms, first != NULL ? first->deadline_ms.number : UINT64_MAX);
+    const struct wait_entry *first = wait_index_next(&service->responder.index, nullptr);
+    next_ms = smaller(next_ms, first != nullptr ? first->deadline_ms.number : UINT64_MAX);
     next_ms = smaller(next_ms, logins_next_ms(&service->logins));
     next_ms = smaller(next_ms, announcer_next_ms(&service->announcer));
     next_ms = smaller(next_ms, token_uses_next_ms(&service->callers));
@@ -627,6 +627,6 @@ bool service_is_drained(const struct service *service)
         is_alone &= !paxos_member_of(replica_core(replica), member).is_answering;
     }
     return service->responder.waiters.count == 0 && service->watches.count == 0 &&
-           postponed_next(&service->postponed, NULL) == NULL &&
+           postponed_next(&service->postponed, nullptr) == nullptr &&
            service->undo.count == 0 && (!replica_is_candidate(replica) || is_alone);
 }

@@ -20,7 +20,7 @@ void token_uses_flush(struct callers *callers, struct write_path *writes)
     if (token_uses_next_ms(callers) > now_ms) {
         return;
     }
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     user_pack_uses(&value, &callers->uses);
     const struct request request = {
         .command.op = {.number = OP_TOKEN_USE, .value = view_of_buffer(&value)},

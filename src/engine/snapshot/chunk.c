@@ -18,7 +18,7 @@ void snapshot_chunk_init(struct snapshot_chunk *chunk)
 void snapshot_chunk_fini(struct snapshot_chunk *chunk)
 {
     free(chunk->data);
-    *chunk = (struct snapshot_chunk){0};
+    *chunk = (struct snapshot_chunk){};
 }
 
 bool snapshot_chunk_fill(struct snapshot_chunk *chunk, struct cs_view *records)

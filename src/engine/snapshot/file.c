@@ -39,7 +39,7 @@ static int64_t
 read_at(void *context, int handle, void *data, size_t bytes, uint64_t offset)
 {
     struct snapshot_file *file = context;
-    if (file->progress != NULL && file->progress->is_on) {
+    if (file->progress != nullptr && file->progress->is_on) {
         int64_t total = size_of(context, handle);
         progress_bar_show(file->progress, file->step, file->read_bytes,
                           total > 0 ? (uint64_t)total : 0);
@@ -71,7 +71,7 @@ void snapshot_file_show(struct snapshot_file *file,
 static const char *name_of(const char *path)
 {
     const char *slash = strrchr(path, '/');
-    return slash == NULL ? path : slash + 1;
+    return slash == nullptr ? path : slash + 1;
 }
 
 enum wal_status snapshot_file_open(struct snapshot_file *file,

@@ -151,7 +151,7 @@ struct snapshot_piece *snapshot_unpack_index(const struct snapshot_head *head,
     if (head->chunk_count == 0 || head->chunk_count > index.bytes ||
         index.bytes != snapshot_index_bytes(head->chunk_count) ||
         !field_same_digest(head->index, digest_128(index.data, index.bytes, 0))) {
-        return NULL;
+        return nullptr;
     }
     size_t count = index.bytes / ENTRY_BYTES;
     struct snapshot_piece *pieces = alloc_zeroed(count, sizeof *pieces);
@@ -159,7 +159,7 @@ struct snapshot_piece *snapshot_unpack_index(const struct snapshot_head *head,
     uint64_t rest = 2 * snapshot_disk_bytes(index.bytes) + SNAPSHOT_HEAD_BYTES;
     if (end == 0 || end + rest != head->file_bytes) {
         free(pieces);
-        return NULL;
+        return nullptr;
     }
     return pieces;
 }

@@ -14,7 +14,7 @@ void overlay_fini(struct overlay *overlay)
     for (uint32_t i = 0; i < overlay->count; i++) {
         buffer_fini(&overlay->patches[i].bytes);
     }
-    *overlay = (struct overlay){0};
+    *overlay = (struct overlay){};
 }
 
 static void
@@ -81,8 +81,8 @@ static bool search_chunk(struct overlay *overlay,
                          state_record_editor edit)
 {
     struct cs_view rest = snapshot_reader_chunk(reader, chunk);
-    struct cs_buffer records = {0};
-    struct state_record record = {0};
+    struct cs_buffer records = {};
+    struct state_record record = {};
     bool has_ended = reader->status != WAL_OK;
     while (!has_ended && state_record_take(&rest, &record)) {
         has_ended = edit(&record, &records);

@@ -37,7 +37,7 @@ refuse(struct snapshot_reader *reader, enum wal_status status, const char *forma
 static enum wal_status
 read_at(struct snapshot_reader *reader, uint8_t *data, size_t bytes, uint64_t offset)
 {
-    int64_t got = pages_read(reader->files, reader->handle, data, bytes, offset, NULL);
+    int64_t got = pages_read(reader->files, reader->handle, data, bytes, offset, nullptr);
     return got >= 0 ? WAL_OK
                     : refuse(reader, WAL_UNUSABLE, "cannot be read: %s",
                              files_strerror((int)-got).text);
@@ -58,7 +58,7 @@ static uint64_t skip_zeros(struct snapshot_reader *reader, uint8_t *page, uint64
 /* A node's own file may have been a spare, whose remaining zeros follow the snapshot (W9). */
 static bool may_have_tail(const struct snapshot_reader *reader)
 {
-    return snapshot_parse_name(reader->name, &(enum snapshot_kind){0}, &(cs_slot){0});
+    return snapshot_parse_name(reader->name, &(enum snapshot_kind){}, &(cs_slot){});
 }
 
 /* Reads both copies of the header and keeps the first valid one. */
@@ -141,9 +141,9 @@ static void choose_index(struct snapshot_reader *reader, size_t disk_bytes)
         struct cs_view bytes = view_of(reader->index + copy * disk_bytes,
                                        snapshot_index_bytes(reader->head.chunk_count));
         struct snapshot_piece *pieces = snapshot_unpack_index(&reader->head, bytes);
-        if (pieces == NULL) {
+        if (pieces == nullptr) {
             reader->bad_copies++;
-        } else if (reader->pieces == NULL) {
+        } else if (reader->pieces == nullptr) {
             reader->pieces = pieces;
             memmove(reader->index, bytes.data, bytes.bytes);
         } else {
@@ -165,7 +165,7 @@ static enum wal_status read_index(struct snapshot_reader *reader)
         }
         choose_index(reader, disk_bytes);
     }
-    return reader->pieces != NULL
+    return reader->pieces != nullptr
                ? WAL_OK
                : refuse(reader, WAL_DAMAGED, "has no intact copy of its index");
 }
@@ -259,7 +259,7 @@ static bool read_piece(struct snapshot_reader *reader, uint64_t number, uint8_t 
 {
     const struct snapshot_piece *piece = &reader->pieces[number];
     size_t disk_bytes = snapshot_disk_bytes(piece->bytes);
-    CHECK(data != NULL); // opening has not failed
+    CHECK(data != nullptr); // opening has not failed
     if (read_at(reader, data, disk_bytes, piece->offset) != WAL_OK ||
         !snapshot_piece_is(piece, view_of(data, piece->bytes))) {
         return false;
@@ -296,7 +296,7 @@ static enum wal_status add_others(struct snapshot_reader *reader, uint64_t lost)
 static enum wal_status repair(struct snapshot_reader *reader, uint64_t lost)
 {
     const struct snapshot_piece *piece = &reader->pieces[lost];
-    if (reader->other == NULL) {
+    if (reader->other == nullptr) {
         reader->other = alloc_piece(reader);
     }
     enum wal_status status = add_others(reader, lost);
@@ -316,12 +316,12 @@ struct cs_view snapshot_reader_chunk(struct snapshot_reader *reader, uint64_t ch
 {
     reader->status = WAL_OK;
     if (chunk >= reader->head.chunk_count) {
-        return view_of(NULL, 0);
+        return view_of(nullptr, 0);
     }
     uint64_t number = snapshot_piece_of(chunk);
     if (!read_piece(reader, number, reader->data) &&
         (reader->status != WAL_OK || repair(reader, number) != WAL_OK)) {
-        return view_of(NULL, 0);
+        return view_of(nullptr, 0);
     }
     return view_of(reader->data, reader->pieces[number].bytes);
 }
@@ -346,7 +346,7 @@ static enum wal_status check_chunks(struct snapshot_reader *reader,
 {
     enum wal_status status = WAL_OK;
     for (uint64_t i = 0; i < reader->head.chunk_count && status != WAL_UNUSABLE; i++) {
-        if (snapshot_reader_chunk(reader, i).data != NULL) {
+        if (snapshot_reader_chunk(reader, i).data != nullptr) {
             continue;
         }
         report->lost_count++;

@@ -44,7 +44,7 @@ static void *run_worker(void *context)
     struct snapshot_thread *thread = context;
     while (!atomic_load(&thread->is_stopping)) {
         struct snapshot_message in;
-        struct snapshot_message out = {0};
+        struct snapshot_message out = {};
         mailbox_await(thread->orders, &in);
         if (!atomic_load(&thread->is_stopping) &&
             snapshot_worker_do(thread->worker, &in.order, &out.notice)) {
@@ -52,13 +52,13 @@ static void *run_worker(void *context)
         }
         free(in.copy);
     }
-    return NULL;
+    return nullptr;
 }
 
 static void discard_and_close(struct mailbox **mailbox)
 {
     struct snapshot_message message;
-    while (*mailbox != NULL && mailbox_take(*mailbox, &message)) {
+    while (*mailbox != nullptr && mailbox_take(*mailbox, &message)) {
         free(message.copy);
     }
     mailbox_close(mailbox);
@@ -80,10 +80,10 @@ struct snapshot_thread *snapshot_thread_start(const struct files *files,
     thread->worker = snapshot_worker_new(files, newest_type);
     thread->orders = mailbox_open(sizeof(struct snapshot_message));
     thread->notices = mailbox_open(sizeof(struct snapshot_message));
-    if (thread->orders == NULL || thread->notices == NULL ||
-        pthread_create(&thread->thread, NULL, run_worker, thread) != 0) {
+    if (thread->orders == nullptr || thread->notices == nullptr ||
+        pthread_create(&thread->thread, nullptr, run_worker, thread) != 0) {
         destroy(thread);
-        return NULL;
+        return nullptr;
     }
     return thread;
 }
@@ -104,7 +104,7 @@ void snapshot_thread_order(struct snapshot_thread *thread,
 bool snapshot_thread_receive(struct snapshot_thread *thread,
                              struct snapshot_notice *out_notice)
 {
-    struct snapshot_message message = {0};
+    struct snapshot_message message = {};
     bool has_notice = mailbox_take(thread->notices, &message);
     free(thread->received);
     thread->received = message.copy;
@@ -115,11 +115,11 @@ bool snapshot_thread_receive(struct snapshot_thread *thread,
 void snapshot_thread_stop(struct snapshot_thread **thread_slot)
 {
     struct snapshot_thread *thread = *thread_slot;
-    *thread_slot = NULL;
-    if (thread != NULL) {
+    *thread_slot = nullptr;
+    if (thread != nullptr) {
         atomic_store(&thread->is_stopping, true);
-        mailbox_send(thread->orders, &(struct snapshot_message){0});
-        CHECK(pthread_join(thread->thread, NULL) == 0);
+        mailbox_send(thread->orders, &(struct snapshot_message){});
+        CHECK(pthread_join(thread->thread, nullptr) == 0);
         destroy(thread);
     }
 }

@@ -49,8 +49,8 @@ static void stop_writing(struct snapshot_worker *worker)
 void snapshot_worker_destroy(struct snapshot_worker **worker_slot)
 {
     struct snapshot_worker *worker = *worker_slot;
-    *worker_slot = NULL;
-    if (worker == NULL) {
+    *worker_slot = nullptr;
+    if (worker == nullptr) {
         return;
     }
     stop_writing(worker);
@@ -223,7 +223,7 @@ static int64_t read_range(const struct snapshot_worker *worker,
     uint64_t bytes = order->bytes < left ? order->bytes : left;
     bytes = bytes < SNAPSHOT_RANGE_BYTES ? bytes : SNAPSHOT_RANGE_BYTES;
     bytes -= bytes % FILES_ALIGN_BYTES;
-    return pages_read(files, handle, worker->range, bytes, order->offset, NULL);
+    return pages_read(files, handle, worker->range, bytes, order->offset, nullptr);
 }
 
 /* A bad sector is sent as garbage: the receiver repairs it or rejects the file. */
@@ -235,7 +235,7 @@ static void read(struct snapshot_worker *worker,
     char name[FILES_NAME_BYTES];
     notice->kind = NOTICE_BYTES;
     notice->offset = order->offset;
-    if (order->edit != NULL &&
+    if (order->edit != nullptr &&
         !overlay_make(&worker->overlay, files, order->slot, order->edit)) {
         return;
     }
@@ -246,7 +246,7 @@ static void read(struct snapshot_worker *worker,
     }
     int64_t got = read_range(worker, handle, order, notice);
     notice->data = view_of(worker->range, got > 0 ? (size_t)got : 0);
-    if (order->edit != NULL) {
+    if (order->edit != nullptr) {
         overlay_apply(&worker->overlay, worker->range, notice->data.bytes, order->offset);
     }
     (void)files->close_file(files->context, handle);
@@ -330,7 +330,7 @@ static void cut_base(const struct files *files, cs_slot slot, uint64_t bytes_max
 {
     char name[FILES_NAME_BYTES];
     snapshot_name(name, SNAPSHOT_FINISHED, slot);
-    int64_t owned_bytes = files->reserve != NULL ? spares_measure(files, name) : 0;
+    int64_t owned_bytes = files->reserve != nullptr ? spares_measure(files, name) : 0;
     if (owned_bytes < 0 || !spares_is_excess((uint64_t)owned_bytes, bytes_max)) {
         return;
     }
@@ -355,7 +355,7 @@ static void measure(struct snapshot_worker *worker,
                             .base_slot = order->slot};
     const struct files_listing listing = {.on_name = count_file, .context = &survey};
     struct snapshot_usage *usage = &notice->usage;
-    struct files_identity volume = {0};
+    struct files_identity volume = {};
     worker->reserve_bytes = larger(order->reserve_bytes, FILES_ALIGN_BYTES);
     cut_base(files, order->slot, order->reserve_bytes_max);
     spares_reserve(files, order->slot, order->reserve_bytes, order->reserve_bytes_max);

@@ -114,7 +114,7 @@ bool block_unpack(struct cs_view bytes,
                   struct block_header *out_header)
 {
     size_t disk_bytes = 0;
-    *out_header = (struct block_header){0};
+    *out_header = (struct block_header){};
     if (bytes.bytes < BLOCK_ALIGN_BYTES || !block_peek(bytes.data, &disk_bytes) ||
         disk_bytes > bytes.bytes) {
         return false;

@@ -10,7 +10,7 @@
 static void note_name(void *context, const char *name)
 {
     struct catalog *catalog = context;
-    struct named_segment item = {0};
+    struct named_segment item = {};
     enum snapshot_kind kind = SNAPSHOT_FINISHED;
     cs_slot slot = 0;
     catalog->has_snapshots =

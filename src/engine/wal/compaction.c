@@ -100,7 +100,7 @@ enum wal_status wal_set_base(struct wal *wal, const struct wal_base *base)
         return WAL_FAILED;
     }
     wal->superblock.base = *base;
-    wal->superblock.base.keep = (struct wal_keep){0};
+    wal->superblock.base.keep = (struct wal_keep){};
     wal_forget_segments(wal, find_last_obsolete(wal, base));
     wal_settle_begin(wal);
     wal->has_old_files = true; // at least the previous snapshot
@@ -122,9 +122,9 @@ void wal_find_compacted(struct wal *wal,
 uint64_t wal_bytes_after(const struct wal *wal, cs_slot slot)
 {
     const struct wal_fault *fault = faults_find(&wal->faults, slot + 1);
-    cs_slot first = fault != NULL ? fault->last + 1 : slot + 1;
+    cs_slot first = fault != nullptr ? fault->last + 1 : slot + 1;
     const struct extent *extent = extents_find(&wal->extents, first);
-    if (extent == NULL) {
+    if (extent == nullptr) {
         return 0;
     }
     uint64_t segments = wal->segment.number - extent->place.segment;

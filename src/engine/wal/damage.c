@@ -101,7 +101,7 @@ static bool find_kept(const struct wal_scan *scan,
         (is_longer || (is_same_length && digest_equal(later->chain, before->chain)))) {
         return true;
     }
-    struct paxos_digest chain = {0};
+    struct paxos_digest chain = {};
     if (tail_chain_of(scan->tail, later->length, &chain) &&
         digest_equal(chain, later->chain)) {
         *out_kept = later->length;
@@ -109,7 +109,7 @@ static bool find_kept(const struct wal_scan *scan,
         return true;
     }
     const struct wal_fault *fault = faults_find(&scan->wal->faults, before->decided);
-    if (fault != NULL) { // lost by earlier damage: its chain is not known
+    if (fault != nullptr) { // lost by earlier damage: its chain is not known
         *out_kept = fault->first - 1;
         *out_chain = fault->before_chain;
         return true;
@@ -152,7 +152,7 @@ static bool resume_scan(struct wal_scan *scan, const struct resume *resume)
     struct log_state *state = &wal->state;
     const struct log_state *later = &resume->state;
     cs_slot kept = 0;
-    struct paxos_digest kept_chain = {0};
+    struct paxos_digest kept_chain = {};
     if (!is_later(state, later) || !find_kept(scan, resume, &kept, &kept_chain)) {
         return false;
     }
@@ -189,7 +189,7 @@ static bool find_state_before(const struct wal_scan *scan,
     struct log_state after = {.length = header->length_before,
                               .chain = header->chain_before};
     struct cs_view rest = block_body(block, header);
-    struct record record = {0};
+    struct record record = {};
     bool sets_ballots = false;
     while (record_take(&rest, &record)) {
         if (!log_state_apply(&after, &record)) {
@@ -219,15 +219,15 @@ static bool find_state_before(const struct wal_scan *scan,
 /* Continues the scan with the block at `at`. False if no block of this log is there. */
 static bool resume_at_block(struct wal_scan *scan, uint64_t at)
 {
-    struct block_header header = {0};
+    struct block_header header = {};
     const uint8_t *block = segment_reader_block(&scan->reader, scan->seed, at, &header);
-    if (block == NULL) {
+    if (block == nullptr) {
         return false;
     }
     struct wal *wal = scan->wal;
     bool is_next = scan_is_next_block(scan, &header);
     bool is_possible = header.number > wal->block + 1 && header.floor > wal->block;
-    struct resume resume = {0};
+    struct resume resume = {};
     if (!is_next && (!is_possible || !find_state_before(scan, block, &header, &resume))) {
         return false;
     }
@@ -250,7 +250,7 @@ static enum wal_status search_segment(struct wal_scan *scan, uint64_t first, boo
     for (uint64_t at = first; scan_is_inside(scan, at, BLOCK_ALIGN_BYTES);
          at += BLOCK_ALIGN_BYTES) {
         const uint8_t *page = segment_reader_at(&scan->reader, at, BLOCK_ALIGN_BYTES);
-        if (page == NULL) {
+        if (page == nullptr) {
             return scan_fail_unreadable(scan, at);
         }
         if (scan_is_zero(page, BLOCK_ALIGN_BYTES)) {
@@ -290,7 +290,7 @@ static struct resume resume_of_segment(const struct segment_header *header)
  */
 static enum wal_status enter_next(struct wal_scan *scan, bool *found)
 {
-    struct segment_header header = {0};
+    struct segment_header header = {};
     bool is_valid = false;
     bool begins_late = scan->number > 0 && !scan_has_segment(scan);
     enum wal_status status = scan_read_next_header(scan, &header, &is_valid);
@@ -372,7 +372,7 @@ enum wal_status damage_skip(struct wal_scan *scan, bool *out_continues)
     }
     if (scan_has_segment(scan) && scan_is_inside(scan, first, BLOCK_ALIGN_BYTES)) {
         const uint8_t *page = segment_reader_at(&scan->reader, first, BLOCK_ALIGN_BYTES);
-        if (page == NULL) {
+        if (page == nullptr) {
             return scan_fail_unreadable(scan, first);
         }
         bool is_blank = scan_is_zero(page, BLOCK_ALIGN_BYTES);

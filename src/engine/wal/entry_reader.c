@@ -53,7 +53,7 @@ static const uint8_t *read_block(struct wal *wal,
     return segment_reader_open(&wal->reader, segment)
                ? segment_reader_block(&wal->reader, wal_log_file(wal, segment)->seed,
                                       offset, out_header)
-               : NULL;
+               : nullptr;
 }
 
 /* Reads the block at cursor->offset. */
@@ -62,11 +62,11 @@ static enum wal_status load_block(struct cursor *cursor)
     struct wal *wal = cursor->wal;
     cursor->block =
         read_block(wal, cursor->extent->place.segment, cursor->offset, &cursor->header);
-    if (cursor->block == NULL) {
+    if (cursor->block == nullptr) {
         return fail_damaged(wal, cursor);
     }
     cursor->rest = block_body(cursor->block, &cursor->header);
-    cursor->entries = (struct record_cursor){0};
+    cursor->entries = (struct record_cursor){};
     return WAL_OK;
 }
 
@@ -74,7 +74,7 @@ static enum wal_status load_block(struct cursor *cursor)
 static enum wal_status next_record(struct cursor *cursor)
 {
     while (cursor->entries.left_count == 0) {
-        struct record record = {0};
+        struct record record = {};
         if (cursor->rest.bytes == 0) {
             cursor->offset += block_disk_bytes(cursor->header.body_bytes);
             enum wal_status status = load_block(cursor);
@@ -117,7 +117,7 @@ static enum wal_status enter_extent(struct cursor *cursor)
 {
     cs_slot wanted = cursor->next;
     cursor->extent = extents_find(&cursor->wal->extents, wanted);
-    CHECK(cursor->extent != NULL);
+    CHECK(cursor->extent != nullptr);
     const struct extent_place *place = &cursor->extent->place;
     cursor->offset = place->offset_bytes;
     cursor->next = cursor->extent->from;
@@ -130,8 +130,8 @@ static enum wal_status enter_extent(struct cursor *cursor)
         return fail_damaged(cursor->wal, cursor);
     }
     cursor->rest = view_of(cursor->rest.data + skipped, cursor->rest.bytes - skipped);
-    struct paxos_entry entry = {0};
-    struct cs_view payload = {0};
+    struct paxos_entry entry = {};
+    struct cs_view payload = {};
     while (status == WAL_OK && cursor->next < wanted) {
         status = take_next(cursor, &entry, &payload);
     }
@@ -142,7 +142,7 @@ static enum wal_status enter_extent(struct cursor *cursor)
 static enum wal_status
 take(struct cursor *cursor, struct paxos_entry *out_entry, struct cs_view *out_payload)
 {
-    if (cursor->extent == NULL || cursor->next > cursor->extent->last) {
+    if (cursor->extent == nullptr || cursor->next > cursor->extent->last) {
         enum wal_status status = enter_extent(cursor);
         if (status != WAL_OK) {
             return status;
@@ -158,11 +158,11 @@ static bool
 read_chain(struct cursor *cursor, cs_slot slot, struct paxos_digest *out_chain)
 {
     const struct wal *wal = cursor->wal;
-    *out_chain = (struct paxos_digest){0};
-    cursor->extent = NULL;
+    *out_chain = (struct paxos_digest){};
+    cursor->extent = nullptr;
     cursor->next = slot + 1;
     const struct wal_fault *fault = faults_find(&wal->faults, slot);
-    if (fault != NULL && fault->last == slot && fault->knows_after) {
+    if (fault != nullptr && fault->last == slot && fault->knows_after) {
         *out_chain = fault->after_chain;
         return true;
     }
@@ -170,12 +170,12 @@ read_chain(struct cursor *cursor, cs_slot slot, struct paxos_digest *out_chain)
         *out_chain = wal->superblock.base.chain;
         return true;
     }
-    if (fault != NULL) {
+    if (fault != nullptr) {
         return false;
     }
     cursor->next = slot;
-    struct paxos_entry entry = {0};
-    struct cs_view payload = {0};
+    struct paxos_entry entry = {};
+    struct cs_view payload = {};
     bool is_read = take(cursor, &entry, &payload) == WAL_OK;
     *out_chain = entry.chain;
     return is_read;
@@ -190,7 +190,7 @@ bool wal_read_chain(struct wal *wal, cs_slot slot, struct paxos_digest *out_chai
 /* The slot at which the cursor failed. */
 static cs_slot failed_slot(const struct cursor *cursor)
 {
-    CHECK(cursor->extent != NULL);
+    CHECK(cursor->extent != nullptr);
     cs_slot first = cursor->extent->first;
     return cursor->next > first ? cursor->next : first;
 }
@@ -207,16 +207,16 @@ static enum wal_status find_next_block(struct wal *wal,
 {
     const struct extent *run = extents_find(&wal->extents, fault->first);
     uint64_t end = run->place.offset_bytes + EXTENT_SPAN_BYTES;
-    *out_place = (struct extent_place){0};
+    *out_place = (struct extent_place){};
     fault->last = run->last;
     for (uint64_t at = offset + BLOCK_ALIGN_BYTES; at < end; at += BLOCK_ALIGN_BYTES) {
-        struct block_header header = {0};
+        struct block_header header = {};
         const uint8_t *block = read_block(wal, run->place.segment, at, &header);
-        if (block == NULL && wal->reader.error != 0) {
+        if (block == nullptr && wal->reader.error != 0) {
             const struct cursor there = {.wal = wal, .offset = at, .next = fault->first};
             return fail_damaged(wal, &there);
         }
-        if (block == NULL || header.length_before < fault->first - 1 ||
+        if (block == nullptr || header.length_before < fault->first - 1 ||
             header.length_before > run->last) {
             continue; // damaged, too, or not of this extent
         }
@@ -237,7 +237,7 @@ static enum wal_status find_chain_before(struct wal *wal, struct wal_fault *faul
 {
     struct cursor cursor = {.wal = wal};
     while (fault->first > wal->begin &&
-           faults_find(&wal->faults, fault->first - 1) == NULL &&
+           faults_find(&wal->faults, fault->first - 1) == nullptr &&
            !read_chain(&cursor, fault->first - 1, &fault->before_chain)) {
         if (wal->reader.error != 0) {
             return WAL_DAMAGED; // a failed read does not prove that the slot is lost
@@ -300,7 +300,7 @@ static void set_payload_views(struct wal_slice *slice)
     const uint8_t *at = slice->bytes.data;
     for (uint32_t i = 0; i < slice->entry_count; i++) {
         slice->payloads[i].data = at;
-        at = at == NULL ? NULL : at + slice->payloads[i].bytes;
+        at = at == nullptr ? nullptr : at + slice->payloads[i].bytes;
     }
 }
 
@@ -308,10 +308,10 @@ static void set_payload_views(struct wal_slice *slice)
 static bool is_next_lost(const struct cursor *cursor, struct wal_slice *slice)
 {
     const struct wal_fault *fault = faults_find(&cursor->wal->faults, cursor->next);
-    if (fault != NULL) {
+    if (fault != nullptr) {
         slice->fault = *fault;
     }
-    return fault != NULL;
+    return fault != nullptr;
 }
 
 struct taken {
@@ -326,11 +326,11 @@ static enum wal_status take_checked(struct cursor *cursor,
                                     struct taken *out)
 {
     cs_slot wanted = cursor->next;
-    *out = (struct taken){0};
+    *out = (struct taken){};
     enum wal_status status = take(cursor, &out->entry, &out->payload);
     cs_slot failed = status == WAL_OK ? wanted : failed_slot(cursor);
     bool is_right =
-        previous == NULL ||
+        previous == nullptr ||
         digest_equal(paxos_chain_next(*previous, &out->entry), out->entry.chain);
     if (status == WAL_OK && !is_right) {
         status = fail_damaged(cursor->wal, cursor);
@@ -342,7 +342,7 @@ static enum wal_status take_checked(struct cursor *cursor,
     out->is_lost = true;
     status = mark_lost(cursor->wal, failed, cursor->offset);
     cursor->next = wanted;
-    cursor->extent = NULL;
+    cursor->extent = nullptr;
     return status;
 }
 
@@ -361,7 +361,7 @@ collect(struct cursor *cursor, const struct limits *limits, struct wal_slice *sl
         }
         bool is_known = slice->entry_count > 0 || !slice->is_before_lost;
         enum wal_status status =
-            take_checked(cursor, is_known ? &previous : NULL, &taken);
+            take_checked(cursor, is_known ? &previous : nullptr, &taken);
         if (status != WAL_OK) {
             return status;
         }
@@ -384,7 +384,7 @@ find_slice_begin(struct cursor *cursor, cs_slot slot, struct wal_slice *slice)
 {
     struct wal *wal = cursor->wal;
     while (slot >= wal->begin && !read_chain(cursor, slot, &slice->before_chain)) {
-        slice->is_before_lost = faults_find(&wal->faults, slot) != NULL;
+        slice->is_before_lost = faults_find(&wal->faults, slot) != nullptr;
         if (slice->is_before_lost) {
             break;
         }
@@ -396,12 +396,12 @@ find_slice_begin(struct cursor *cursor, cs_slot slot, struct wal_slice *slice)
             return status;
         }
         const struct wal_fault *fault = faults_find(&wal->faults, slot);
-        if (fault != NULL) {
+        if (fault != nullptr) {
             slice->fault = *fault;
             break;
         }
     }
-    cursor->extent = slice->fault.first != 0 ? NULL : cursor->extent;
+    cursor->extent = slice->fault.first != 0 ? nullptr : cursor->extent;
     cursor->next = slot + 1;
     return WAL_OK;
 }
@@ -472,5 +472,5 @@ void wal_slice_fini(struct wal_slice *slice)
     free(slice->entries);
     free(slice->payloads);
     buffer_fini(&slice->bytes);
-    *slice = (struct wal_slice){0};
+    *slice = (struct wal_slice){};
 }

@@ -87,7 +87,7 @@ const struct extent *extents_find(const struct extents *extents, cs_slot slot)
 {
     size_t at = index_of(extents, slot);
     bool is_found = at < extents->count && extents->items[at].first <= slot;
-    return is_found ? &extents->items[at] : NULL;
+    return is_found ? &extents->items[at] : nullptr;
 }
 
 void extents_fill(struct extents *extents,
@@ -148,10 +148,10 @@ cs_slot extents_run_first(const struct extents *extents, cs_slot slot)
 {
     cs_slot first = slot + 1;
     const struct extent *extent = extents_find(extents, slot);
-    while (extent != NULL) {
+    while (extent != nullptr) {
         first = extent->first;
-        extent =
-            extent > extents->items && extent[-1].last + 1 == first ? extent - 1 : NULL;
+        extent = extent > extents->items && extent[-1].last + 1 == first ? extent - 1
+                                                                         : nullptr;
     }
     return first;
 }
@@ -159,5 +159,5 @@ cs_slot extents_run_first(const struct extents *extents, cs_slot slot)
 void extents_fini(struct extents *extents)
 {
     free(extents->items);
-    *extents = (struct extents){0};
+    *extents = (struct extents){};
 }

@@ -110,11 +110,11 @@ const struct wal_fault *faults_find(const struct faults *faults, cs_slot slot)
 {
     size_t at = index_of(faults, slot);
     bool is_found = at < faults->count && faults->items[at].first <= slot;
-    return is_found ? &faults->items[at] : NULL;
+    return is_found ? &faults->items[at] : nullptr;
 }
 
 void faults_fini(struct faults *faults)
 {
     free(faults->items);
-    *faults = (struct faults){0};
+    *faults = (struct faults){};
 }

@@ -136,7 +136,7 @@ static void request_removal(struct log_writer *log)
 
 static void end_removal(struct log_writer *log)
 {
-    log->removal = (struct log_removal){0};
+    log->removal = (struct log_removal){};
     if (log->is_compacting && !log->has_failed) {
         report_compacted(log);
     }

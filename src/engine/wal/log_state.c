@@ -37,8 +37,8 @@ static bool
 entries_follow(const struct record *record, struct paxos_digest *chain, bool *is_known)
 {
     struct record_cursor cursor = record_entries(record);
-    struct paxos_entry entry = {0};
-    struct cs_view payload = {0};
+    struct paxos_entry entry = {};
+    struct cs_view payload = {};
     while (record_take_entry(&cursor, &entry, &payload)) {
         if (*is_known && !digest_equal(paxos_chain_next(*chain, &entry), entry.chain)) {
             return false;
@@ -81,7 +81,7 @@ static bool take_state(struct log_state *state, const struct record *record)
 static bool apply_repair_or_note(struct log_state *state, const struct record *record)
 {
     const struct paxos_persist *persist = &record->persist;
-    struct paxos_digest chain = {0};
+    struct paxos_digest chain = {};
     bool knows_chain = false;
     bool has_token = persist->token != 0;
     cs_slot first = persist->first_slot;

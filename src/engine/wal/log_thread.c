@@ -110,7 +110,7 @@ static void commit(struct log_writer *log)
 {
     struct cs_view records = record_queue_pack(&log->pending, wal_block_body(log->wal),
                                                wal_block_body_max(&log->settings));
-    struct wal_commit done = {0};
+    struct wal_commit done = {};
     begin_sync(log);
     enum wal_status status = wal_commit(log->wal, records, &done);
     uint64_t sync_us = end_sync(log);
@@ -385,7 +385,7 @@ static void finish(struct log_writer *log)
         sync_written(log);
     }
     // If a segment is missing, the next start may need the space of an obsolete one (W9).
-    while (wal_has_old_files(log->wal) && !wal_wants_segment(log->wal, &(uint64_t){0})) {
+    while (wal_has_old_files(log->wal) && !wal_wants_segment(log->wal, &(uint64_t){})) {
         wal_remove_old_file(log->wal, WAL_WHOLE_FILE);
     }
     if (!log->has_failed && wal_record_end(log->wal) != WAL_OK) {
@@ -424,5 +424,5 @@ void *log_thread_run(void *context)
     stop_helper(log);
     finish(log);
     record_queue_drop(&log->pending, log->pending.bytes);
-    return NULL;
+    return nullptr;
 }

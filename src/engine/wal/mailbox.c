@@ -27,11 +27,11 @@ struct mailbox *mailbox_open(size_t message_bytes)
 {
     int descriptor = eventfd(0, EFD_CLOEXEC);
     if (descriptor < 0) {
-        return NULL;
+        return nullptr;
     }
     struct mailbox *mailbox = alloc_bytes(sizeof *mailbox);
     *mailbox = (struct mailbox){.message_bytes = message_bytes, .descriptor = descriptor};
-    CHECK(pthread_mutex_init(&mailbox->lock, NULL) == 0);
+    CHECK(pthread_mutex_init(&mailbox->lock, nullptr) == 0);
     STAILQ_INIT(&mailbox->items);
     return mailbox;
 }
@@ -39,8 +39,8 @@ struct mailbox *mailbox_open(size_t message_bytes)
 void mailbox_close(struct mailbox **mailbox)
 {
     struct mailbox *self = *mailbox;
-    *mailbox = NULL;
-    if (self != NULL) {
+    *mailbox = nullptr;
+    if (self != nullptr) {
         CHECK(STAILQ_EMPTY(&self->items));
         CHECK(pthread_mutex_destroy(&self->lock) == 0);
         (void)close(self->descriptor);
@@ -70,11 +70,11 @@ bool mailbox_take(struct mailbox *mailbox, void *out_message)
 {
     CHECK(pthread_mutex_lock(&mailbox->lock) == 0);
     struct item *item = STAILQ_FIRST(&mailbox->items);
-    if (item != NULL) {
+    if (item != nullptr) {
         STAILQ_REMOVE_HEAD(&mailbox->items, links);
     }
     CHECK(pthread_mutex_unlock(&mailbox->lock) == 0);
-    if (item == NULL) {
+    if (item == nullptr) {
         return false;
     }
     memcpy(out_message, item->message, mailbox->message_bytes);

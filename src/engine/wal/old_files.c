@@ -89,8 +89,8 @@ bool wal_shrink_old_files(const struct files *files,
     if (files->list(files->context, &listing) != 0 || file.name[0] == '\0') {
         return false;
     }
-    if (file.is_snapshot && files->reserve != NULL && rename_to_partial(files, &file) &&
-        spares_keep(files, file.name)) {
+    if (file.is_snapshot && files->reserve != nullptr &&
+        rename_to_partial(files, &file) && spares_keep(files, file.name)) {
         return true;
     }
     return shrink(files, &file, step_bytes, out_freed_bytes) ||
@@ -180,7 +180,7 @@ int snapshot_remove_others(const struct files *files, cs_slot kept_slot)
     // One at a time: the directory must not change while it is listed.
     for (bool has_removed = false;; has_removed = true) {
         struct leftover leftover = {.kept_slot = kept_slot,
-                                    .keeps_spares = files->reserve != NULL};
+                                    .keeps_spares = files->reserve != nullptr};
         const struct files_listing listing = {note_leftover, &leftover};
         int error = -files->list(files->context, &listing);
         if (error == 0 && leftover.name[0] == '\0') {

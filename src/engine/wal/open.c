@@ -339,7 +339,7 @@ static enum wal_status remove_old_snapshots(struct wal *wal)
 static enum wal_status
 open_log(struct wal *wal, struct catalog *catalog, struct wal_recovery *out)
 {
-    struct scan_result result = {0};
+    struct scan_result result = {};
     bool is_new = false;
     enum wal_status status = catalog_read(wal, catalog);
     if (status == WAL_OK) {
@@ -383,7 +383,7 @@ open_log(struct wal *wal, struct catalog *catalog, struct wal_recovery *out)
 static enum wal_status
 inspect_log(struct wal *wal, struct catalog *catalog, struct wal_recovery *out)
 {
-    struct scan_result result = {0};
+    struct scan_result result = {};
     wal->is_inspected = true;
     enum wal_status status = catalog_read(wal, catalog);
     if (status == WAL_OK) {
@@ -429,8 +429,8 @@ open_by(enum wal_status (*steps)(struct wal *, struct catalog *, struct wal_reco
         const struct wal_settings *settings,
         struct wal_recovery *out_recovery)
 {
-    *out_wal = NULL;
-    *out_recovery = (struct wal_recovery){0};
+    *out_wal = nullptr;
+    *out_recovery = (struct wal_recovery){};
     if (!are_settings_usable(settings)) {
         (void)snprintf(
             out_recovery->message, sizeof out_recovery->message,
@@ -443,7 +443,7 @@ open_by(enum wal_status (*steps)(struct wal *, struct catalog *, struct wal_reco
         return WAL_UNUSABLE;
     }
     struct wal *wal = new_wal(files, settings);
-    struct catalog catalog = {0};
+    struct catalog catalog = {};
     enum wal_status status = steps(wal, &catalog, out_recovery);
     free(catalog.items);
     if (status == WAL_OK) {
@@ -451,7 +451,7 @@ open_by(enum wal_status (*steps)(struct wal *, struct catalog *, struct wal_reco
         return WAL_OK;
     }
     memcpy(out_recovery->message, wal->error, sizeof out_recovery->message);
-    out_recovery->core = (struct paxos_recovered){0};
+    out_recovery->core = (struct paxos_recovered){};
     wal->has_failed = true; // so that wal_close() writes nothing
     wal_close(&wal);
     return status;

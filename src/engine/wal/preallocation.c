@@ -202,7 +202,7 @@ static int is_usable(struct wal *wal, const char *name)
     if (handle < 0) {
         return handle;
     }
-    struct files_identity identity = {0};
+    struct files_identity identity = {};
     int error = files->identify(files->context, handle, &identity);
     int64_t bytes = error == 0 ? files->size_of(files->context, handle) : error;
     int closed = files->close_file(files->context, handle);

@@ -26,7 +26,7 @@ struct queued_record *queued_record_new(const struct paxos_persist *persist,
     struct queued_record *record =
         alloc_bytes(sizeof *record + count * sizeof(struct shared *) + prefix_bytes);
     uint8_t *prefix = (uint8_t *)&record->payloads[count];
-    record->next = NULL;
+    record->next = nullptr;
     record->bytes = record_pack_prefix(prefix, persist, entries, config, watermarks);
     record->prefix = view_of(prefix, prefix_bytes);
     record->payload_count = count;
@@ -57,7 +57,7 @@ void queued_record_pack(const struct queued_record *record, uint8_t *to)
 void queued_record_destroy(struct queued_record **record)
 {
     struct queued_record *self = *record;
-    *record = NULL;
+    *record = nullptr;
     for (uint32_t i = 0; i < self->payload_count; i++) {
         shared_release(&self->payloads[i]);
     }
@@ -66,14 +66,14 @@ void queued_record_destroy(struct queued_record **record)
 
 void record_queue_push(struct record_queue *queue, struct queued_record **record)
 {
-    if (queue->first == NULL) {
+    if (queue->first == nullptr) {
         queue->first = *record;
     } else {
         queue->last->next = *record;
     }
     queue->last = *record;
     queue->bytes += (*record)->bytes;
-    *record = NULL;
+    *record = nullptr;
 }
 
 struct cs_view
@@ -81,7 +81,7 @@ record_queue_pack(const struct record_queue *queue, uint8_t *to, size_t bytes_ma
 {
     size_t bytes = 0;
     for (const struct queued_record *record = queue->first;
-         record != NULL && bytes + record->bytes <= bytes_max; record = record->next) {
+         record != nullptr && bytes + record->bytes <= bytes_max; record = record->next) {
         queued_record_pack(record, to + bytes);
         bytes += record->bytes;
     }

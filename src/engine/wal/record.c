@@ -232,7 +232,7 @@ bool record_unpack_state(struct cs_view state,
                          struct paxos_watermark *out_watermarks)
 {
     const uint8_t *at = state.data;
-    *out_config = (struct paxos_config){0};
+    *out_config = (struct paxos_config){};
     out_config->cluster_id = field_take_id(&at);
     out_config->epoch = field_take_u32(&at);
     out_config->member_count = field_take_u32(&at);
@@ -284,7 +284,7 @@ static uint64_t sum_payload_bytes(struct cs_view entries)
 
 bool record_unpack(struct cs_view rest, struct record *out_record)
 {
-    *out_record = (struct record){0};
+    *out_record = (struct record){};
     if (rest.bytes < RECORD_HEAD_BYTES) {
         return false;
     }
@@ -332,7 +332,7 @@ static bool is_reported(uint32_t kind)
 bool records_are_reported(struct cs_view records)
 {
     struct cs_view rest = records;
-    struct record record = {0};
+    struct record record = {};
     while (record_take(&rest, &record)) {
         if (is_reported(record.persist.kind)) {
             return true;

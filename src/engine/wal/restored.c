@@ -69,7 +69,7 @@ int restored_format(const struct files *files,
     superblock_fini(&file);
     if (error == 0) {
         struct files without_spares = *files;
-        without_spares.reserve = NULL;
+        without_spares.reserve = nullptr;
         error = snapshot_remove_others(&without_spares, 0);
     }
     return error == 0 ? restored_format_cleared(files, base, incarnation) : error;
@@ -112,7 +112,7 @@ int restored_change_origin(const struct files *files,
                            struct paxos_id incarnation)
 {
     struct superblock_file file;
-    struct superblock superblock = {0};
+    struct superblock superblock = {};
     superblock_init(&file, files);
     bool is_free = superblock_read(&file, &superblock) == SUPERBLOCK_VALID &&
                    superblock.config.member_count == 0;

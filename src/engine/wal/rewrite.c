@@ -34,10 +34,10 @@ static int rewrite_last_block(struct wal *wal, const struct scan_result *result)
     }
     const uint8_t *block =
         segment_reader_at(reader, result->last_offset, result->last_bytes);
-    if (block == NULL) {
+    if (block == nullptr) {
         return reader->error == 0 ? EIO : reader->error;
     }
-    struct block_header header = {0};
+    struct block_header header = {};
     uint64_t seed = wal_log_file(wal, result->last_segment)->seed;
     bool is_valid = block_unpack(view_of(block, result->last_bytes), seed,
                                  result->last_offset, &header);
@@ -87,7 +87,7 @@ static int copy_file(struct wal *wal, int from, const char *name)
 static int replace_by_copy(struct wal *wal, const char *name)
 {
     const struct files *files = &wal->files;
-    struct files_identity identity = {0};
+    struct files_identity identity = {};
     char copy[FILES_NAME_BYTES];
     int error = -files->identify(files->context, wal->segment.handle, &identity);
     wal->segment.unwritten_bytes = identity.unwritten_bytes;

@@ -58,7 +58,7 @@ enum wal_status scan_read_next_header(struct wal_scan *scan,
         return scan_fail_unreadable(scan, 0);
     }
     const uint8_t *page = segment_reader_at(&scan->reader, 0, SEGMENT_HEADER_BYTES);
-    if (page == NULL) {
+    if (page == nullptr) {
         return scan_fail_unreadable(scan, 0);
     }
     enum segment_status header_status = segment_unpack_header(page, out_header);
@@ -107,7 +107,7 @@ void scan_enter_segment(struct wal_scan *scan, const struct segment_header *head
                                   header->has_state ? header->length : UINT64_MAX,
                                   scan->reader.file_bytes};
     wal_add_log_file(scan->wal, file);
-    if (scan->wal->settings.progress != NULL) {
+    if (scan->wal->settings.progress != nullptr) {
         atomic_store(&scan->wal->settings.progress->file, scan->wal->log_file_count);
     }
 }
@@ -129,7 +129,7 @@ static bool apply_records(const struct found *found, struct log_state *after)
 {
     const struct block_header *header = &found->header;
     struct cs_view rest = block_body(found->block, header);
-    struct record record = {0};
+    struct record record = {};
     uint32_t count = 0;
     while (record_take(&rest, &record)) {
         if (!log_state_apply(after, &record)) {
@@ -164,7 +164,7 @@ static enum wal_status observe_place(struct wal_scan *scan, struct found *found)
 {
     struct recovery_observation *observation = &found->observation;
     const struct superblock *superblock = &scan->wal->superblock;
-    *found = (struct found){0};
+    *found = (struct found){};
     observation->superblock = SUPERBLOCK_VALID;
     observation->asks_block = true;
     observation->is_below_floor = scan->wal->block + 1 <= superblock->floor_block;
@@ -174,7 +174,7 @@ static enum wal_status observe_place(struct wal_scan *scan, struct found *found)
     }
     const uint8_t *page =
         segment_reader_at(&scan->reader, scan->offset, BLOCK_ALIGN_BYTES);
-    if (page == NULL) {
+    if (page == nullptr) {
         return scan_fail_unreadable(scan, scan->offset);
     }
     observation->is_blank = scan_is_zero(page, BLOCK_ALIGN_BYTES);
@@ -183,7 +183,7 @@ static enum wal_status observe_place(struct wal_scan *scan, struct found *found)
     if (scan->reader.error != 0) {
         return scan_fail_unreadable(scan, scan->offset);
     }
-    observation->is_valid = found->block != NULL;
+    observation->is_valid = found->block != nullptr;
     if (observation->is_valid && scan_is_next_block(scan, &found->header)) {
         found->after = scan->wal->state;
         observation->is_chained = apply_records(found, &found->after);
@@ -200,11 +200,11 @@ static enum wal_status find_evidence(struct wal_scan *scan, bool *has_evidence)
     uint64_t offset = scan->offset;
     while (!*has_evidence && scan_is_inside(scan, offset, BLOCK_ALIGN_BYTES)) {
         const uint8_t *page = segment_reader_at(&scan->reader, offset, BLOCK_ALIGN_BYTES);
-        if (page != NULL && !scan_is_zero(page, BLOCK_ALIGN_BYTES)) {
+        if (page != nullptr && !scan_is_zero(page, BLOCK_ALIGN_BYTES)) {
             scan->result->used_bytes = offset + BLOCK_ALIGN_BYTES;
-            struct block_header header = {0};
-            bool is_valid =
-                segment_reader_block(&scan->reader, scan->seed, offset, &header) != NULL;
+            struct block_header header = {};
+            bool is_valid = segment_reader_block(&scan->reader, scan->seed, offset,
+                                                 &header) != nullptr;
             if (is_valid && header.floor >= missing) {
                 *has_evidence = true;
             }
@@ -224,7 +224,7 @@ static enum wal_status observe(struct wal_scan *scan, struct found *found)
     struct recovery_observation *observation = &found->observation;
     while (status == WAL_OK && !observation->is_chained &&
            scan->number < scan->last_segment) {
-        struct segment_header header = {0};
+        struct segment_header header = {};
         bool follows = false;
         status = check_next_segment(scan, &header, &follows);
         if (status != WAL_OK || !follows) {
@@ -251,8 +251,8 @@ static void add_entries(struct tail *tail, const struct record *record)
         tail_truncate(tail, record->persist.first_slot - 1);
     }
     struct record_cursor cursor = record_entries(record);
-    struct paxos_entry entry = {0};
-    struct cs_view payload = {0};
+    struct paxos_entry entry = {};
+    struct cs_view payload = {};
     while (record_take_entry(&cursor, &entry, &payload)) {
         if (is_repair) {
             tail_fill(tail, &entry);
@@ -267,7 +267,7 @@ static void accept_block(struct wal_scan *scan, const struct found *found)
     struct wal *wal = scan->wal;
     struct cs_view body = block_body(found->block, &found->header);
     struct cs_view rest = body;
-    struct record record = {0};
+    struct record record = {};
     wal->block = found->header.number;
     wal_index_entries(wal, body, scan->number, scan->offset);
     while (record_take(&rest, &record)) {
@@ -331,7 +331,7 @@ static enum wal_status apply_decision(struct wal_scan *scan,
 /* True if earlier segments are deleted, or if the log began after a restored snapshot (C9). */
 static bool begins_late(struct wal_scan *scan)
 {
-    struct segment_header header = {0};
+    struct segment_header header = {};
     bool is_valid = false;
     if (scan->number > 0 || scan->wal->superblock.base.slot == 0) {
         return scan->number > 0;
@@ -370,13 +370,13 @@ enum wal_status scan_log(struct wal *wal,
                          struct tail *tail,
                          struct scan_result *out_result)
 {
-    *out_result = (struct scan_result){0};
+    *out_result = (struct scan_result){};
     struct wal_scan scan = {.wal = wal,
                             .tail = tail,
                             .result = out_result,
                             .last_segment = last_segment,
                             .number = wal->superblock.deleted_segments};
-    if (wal->settings.progress != NULL) {
+    if (wal->settings.progress != nullptr) {
         atomic_store(&wal->settings.progress->files, minus(last_segment, scan.number));
     }
     segment_reader_init(&scan.reader, &wal->files, SEGMENT_CHUNK_BYTES);

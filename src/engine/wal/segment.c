@@ -112,7 +112,7 @@ void segment_pack_header(uint8_t *page, const struct segment_header *header)
 
 enum segment_status segment_unpack_header(const uint8_t *page, struct segment_header *out)
 {
-    *out = (struct segment_header){0};
+    *out = (struct segment_header){};
     uint32_t version = load_u32(page + SEAL_VERSION_AT);
     const uint8_t *at = page + SEAL_BODY_AT;
     if (!seal_is_intact(page, MAGIC)) {
@@ -292,7 +292,7 @@ enum wal_status segment_prepare(const struct files *files,
 
 int segment_wipe(const struct files *files, const char *name, uint64_t bytes)
 {
-    struct files_identity identity = {0};
+    struct files_identity identity = {};
     int handle = files->open_file(files->context, name, false);
     if (handle < 0) {
         return -handle;
@@ -305,7 +305,7 @@ int segment_wipe(const struct files *files, const char *name, uint64_t bytes)
         (void)files->close_file(files->context, handle);
         return EBUSY;
     }
-    return fill_and_close(files, handle, (uint64_t)size, (struct wal_fill){0});
+    return fill_and_close(files, handle, (uint64_t)size, (struct wal_fill){});
 }
 
 /* ---- reading ----------------------------------------------------------------------- */
@@ -370,20 +370,20 @@ segment_reader_at(struct segment_reader *reader, uint64_t offset, size_t bytes)
         return reader->data + (offset - reader->start_bytes);
     }
     if (offset > reader->file_bytes || bytes > reader->file_bytes - offset) {
-        return NULL;
+        return nullptr;
     }
     uint64_t left = reader->file_bytes - offset;
     size_t wanted = bytes > reader->chunk_bytes ? bytes : reader->chunk_bytes;
     wanted = wanted < left ? wanted : (size_t)left;
     reserve(reader, wanted);
     int64_t got =
-        pages_read(reader->files, reader->handle, reader->data, wanted, offset, NULL);
+        pages_read(reader->files, reader->handle, reader->data, wanted, offset, nullptr);
     reader->start_bytes = offset;
     reader->valid_bytes = got < 0 ? 0 : (size_t)got;
     if (got < 0) {
         reader->error = (int)-got;
     }
-    return is_inside(reader, offset, bytes) ? reader->data : NULL;
+    return is_inside(reader, offset, bytes) ? reader->data : nullptr;
 }
 
 const uint8_t *segment_reader_block(struct segment_reader *reader,
@@ -393,13 +393,13 @@ const uint8_t *segment_reader_block(struct segment_reader *reader,
 {
     size_t bytes = 0;
     const uint8_t *page = segment_reader_at(reader, offset, BLOCK_ALIGN_BYTES);
-    if (page == NULL || !block_peek(page, &bytes)) {
-        return NULL;
+    if (page == nullptr || !block_peek(page, &bytes)) {
+        return nullptr;
     }
     const uint8_t *block = segment_reader_at(reader, offset, bytes);
     bool is_valid =
-        block != NULL && block_unpack(view_of(block, bytes), seed, offset, out_header);
-    return is_valid ? block : NULL;
+        block != nullptr && block_unpack(view_of(block, bytes), seed, offset, out_header);
+    return is_valid ? block : nullptr;
 }
 
 void segment_reader_forget(struct segment_reader *reader)
@@ -420,6 +420,6 @@ void segment_reader_fini(struct segment_reader *reader)
 {
     segment_reader_close(reader);
     free(reader->data);
-    reader->data = NULL;
+    reader->data = nullptr;
     reader->capacity_bytes = 0;
 }

@@ -111,7 +111,7 @@ static void take_text(const uint8_t *page, size_t bytes, char *out_text)
 
 bool halted_read(const struct files *files, char out_text[HALTED_BYTES])
 {
-    struct cs_buffer page = {0};
+    struct cs_buffer page = {};
     int error = small_file_read(files, HALTED_NAME, HALTED_BYTES, &page);
     if (error == 0) {
         take_text(page.data, page.bytes, out_text);
@@ -146,7 +146,7 @@ void last_served_write(const struct files *files, uint64_t boot, cs_slot slot)
 cs_slot last_served_read(const struct files *files,
                          const struct paxos_recovered *recovered)
 {
-    struct cs_buffer content = {0};
+    struct cs_buffer content = {};
     int error = small_file_read(files, LAST_SERVED_NAME, FILES_ALIGN_BYTES, &content);
     const uint8_t *page = content.data;
     bool is_valid = error == 0 && content.bytes >= SHOWN_BYTES &&

@@ -50,13 +50,13 @@ static void note_file(void *context, const char *name)
 static bool survey(const struct files *files, const char *except, struct holdings *out)
 {
     *out = (struct holdings){.except = except};
-    return files->reserve != NULL &&
+    return files->reserve != nullptr &&
            files->list(files->context, &(struct files_listing){note_file, out}) == 0;
 }
 
 static int64_t measure(const struct files *files, int handle)
 {
-    struct files_identity identity = {0};
+    struct files_identity identity = {};
     int error = files->identify(files->context, handle, &identity);
     int64_t bytes = error == 0 ? files->size_of(files->context, handle) : error;
     return bytes < 0 ? bytes : (int64_t)larger((uint64_t)bytes, identity.used_bytes);
@@ -219,7 +219,7 @@ void spares_cut_snapshot(const struct files *files,
 
 void spares_remove(const struct files *files)
 {
-    for (uint32_t i = 0; i < OWNED_FILES && files->reserve != NULL; i++) {
+    for (uint32_t i = 0; i < OWNED_FILES && files->reserve != nullptr; i++) {
         char name[FILES_NAME_BYTES];
         name_spare(name, i > 0);
         (void)files->remove_file(files->context, name);

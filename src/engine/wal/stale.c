@@ -84,7 +84,7 @@ static uint32_t count_links(struct wal *wal, const struct catalog *catalog)
     if (handle < 0) {
         return 0;
     }
-    struct files_identity identity = {0};
+    struct files_identity identity = {};
     int error = files->identify(files->context, handle, &identity);
     (void)files->close_file(files->context, handle);
     return error == 0 ? identity.link_count : 0;
@@ -101,8 +101,8 @@ stale_check_copy(struct wal *wal, const struct catalog *catalog, struct wal_reco
 {
     const struct files *files = &wal->files;
     const struct superblock *superblock = &wal->superblock;
-    struct files_identity directory = {0};
-    struct files_identity own = {0};
+    struct files_identity directory = {};
+    struct files_identity own = {};
     int error = -files->identify(files->context, FILES_DIRECTORY, &directory);
     if (error == 0) {
         error = -files->identify(files->context, wal->superblock_file.handle, &own);
@@ -177,7 +177,7 @@ static bool decide_adoption(struct wal *wal, enum wal_staleness staleness)
     uint32_t member = wal_find_index(wal, &state->config);
     bool has_past = state->config.started != 0 && member < state->config.member_count;
     if (!settings->adopts || !settings->adopts_once) {
-        *adoption = (struct adoption){0};
+        *adoption = (struct adoption){};
         return settings->adopts && has_past && !settings->is_restart;
     }
     if (adoption->stage == ADOPTION_NONE && has_past) {
@@ -208,7 +208,7 @@ enum wal_status stale_set_membership(struct wal *wal, struct wal_recovery *out)
         config->is_adopted = 1; // durable with the superblock that hides the copy (M8)
         wal->superblock.member = member;
         if (id_equal(member, wal->superblock.incarnation)) {
-            wal->superblock.member = (struct paxos_id){0}; // means: the incarnation
+            wal->superblock.member = (struct paxos_id){}; // means: the incarnation
         }
         return WAL_OK;
     }

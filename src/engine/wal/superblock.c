@@ -102,7 +102,7 @@ static uint32_t version_of(const struct superblock *superblock)
 /* The config has two places, because its second part was added to a fixed layout. */
 static void pack_state(uint8_t *page, const struct superblock *superblock)
 {
-    uint8_t state[RECORD_STATE_BYTES_MAX] = {0};
+    uint8_t state[RECORD_STATE_BYTES_MAX] = {};
     record_pack_state(state, &superblock->config, superblock->watermarks);
     memcpy(page + STATE_AT_BYTES, state, RECORD_STATE_BYTES);
     memcpy(page + MEMBERS_AT_BYTES, state + RECORD_STATE_BYTES, RECORD_MEMBERS_BYTES);
@@ -401,8 +401,8 @@ static int note_identities(const struct superblock_file *file,
                            struct superblock *superblock)
 {
     const struct files *files = file->files;
-    struct files_identity directory = {0};
-    struct files_identity own = {0};
+    struct files_identity directory = {};
+    struct files_identity own = {};
     int error = -files->identify(files->context, FILES_DIRECTORY, &directory);
     if (error == 0) {
         error = -files->identify(files->context, file->handle, &own);
@@ -499,5 +499,5 @@ void superblock_fini(struct superblock_file *file)
         (void)file->files->close_file(file->files->context, file->handle);
     }
     free(file->pages);
-    *file = (struct superblock_file){0};
+    *file = (struct superblock_file){};
 }

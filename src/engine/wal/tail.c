@@ -15,7 +15,7 @@ void tail_init(struct tail *tail, uint32_t capacity)
 void tail_fini(struct tail *tail)
 {
     free(tail->entries);
-    *tail = (struct tail){0};
+    *tail = (struct tail){};
 }
 
 static struct paxos_entry *nth(const struct tail *tail, uint32_t index)
@@ -44,7 +44,7 @@ static const struct paxos_entry *find(const struct tail *tail, cs_slot slot)
 {
     uint32_t at = count_below(tail, slot);
     bool is_there = at < tail->count && nth(tail, at)->slot == slot;
-    return is_there ? nth(tail, at) : NULL;
+    return is_there ? nth(tail, at) : nullptr;
 }
 
 void tail_truncate(struct tail *tail, cs_slot length)
@@ -52,7 +52,7 @@ void tail_truncate(struct tail *tail, cs_slot length)
     if (length < tail->base) {
         tail->base = length;
         tail->is_base_unknown = length > 0;
-        tail->base_chain = (struct paxos_digest){0};
+        tail->base_chain = (struct paxos_digest){};
     }
     tail->count = count_below(tail, length + 1);
 }
@@ -99,7 +99,7 @@ void tail_append(struct tail *tail, const struct paxos_entry *entry)
 void tail_fill(struct tail *tail, const struct paxos_entry *entry)
 {
     if (tail->is_base_unknown || entry->slot <= tail->base ||
-        find(tail, entry->slot) != NULL) {
+        find(tail, entry->slot) != nullptr) {
         return;
     }
     uint32_t at = count_below(tail, entry->slot);
@@ -124,10 +124,10 @@ bool tail_chain_of(const struct tail *tail, cs_slot slot, struct paxos_digest *o
         return !tail->is_base_unknown;
     }
     const struct paxos_entry *entry = find(tail, slot);
-    if (entry != NULL) {
+    if (entry != nullptr) {
         *out_chain = entry->chain;
     }
-    return entry != NULL;
+    return entry != nullptr;
 }
 
 bool tail_choose_base(const struct tail *tail,
@@ -136,7 +136,8 @@ bool tail_choose_base(const struct tail *tail,
                       struct paxos_digest *out_chain)
 {
     // The core needs one decided entry, unless there is none after the snapshot.
-    bool is_in = limits->decided == limits->begin || find(tail, limits->decided) != NULL;
+    bool is_in =
+        limits->decided == limits->begin || find(tail, limits->decided) != nullptr;
     cs_slot base = limits->decided - (limits->decided > limits->begin ? 1 : 0);
     uint32_t count = tail->count - count_below(tail, base + 1);
     if (base < tail->base || !is_in || !tail_chain_of(tail, base, out_chain) ||
@@ -144,11 +145,11 @@ bool tail_choose_base(const struct tail *tail,
         return false;
     }
     uint64_t bytes = 0;
-    struct paxos_digest chain = {0};
+    struct paxos_digest chain = {};
     while (base > tail->base && count < limits->entries_wanted) {
         const struct paxos_entry *entry = find(tail, base);
-        bytes += entry == NULL ? 0 : entry->payload_bytes;
-        if (entry == NULL || !tail_chain_of(tail, base - 1, &chain) ||
+        bytes += entry == nullptr ? 0 : entry->payload_bytes;
+        if (entry == nullptr || !tail_chain_of(tail, base - 1, &chain) ||
             bytes > limits->decided_bytes_max) {
             break;
         }
@@ -165,7 +166,7 @@ struct paxos_entry *tail_copy(const struct tail *tail, cs_slot base, uint32_t *o
     uint32_t below = count_below(tail, base + 1);
     *out_count = tail->count - below;
     if (*out_count == 0) {
-        return NULL;
+        return nullptr;
     }
     struct paxos_entry *copy = alloc_zeroed(*out_count, sizeof *copy);
     for (uint32_t i = 0; i < *out_count; i++) {

@@ -101,7 +101,7 @@ static void *run_helper(void *context)
             remove_old(helper, &job);
             break;
         case HELPER_STOP:
-            return NULL;
+            return nullptr;
         }
     }
 }
@@ -113,8 +113,8 @@ static bool open_mailboxes(struct wal_thread *thread)
     log->completions = mailbox_open(sizeof(struct wal_completion));
     log->jobs = thread->helper.jobs = mailbox_open(sizeof(struct helper_job));
     log->replies = thread->helper.replies = mailbox_open(sizeof(struct helper_reply));
-    if (log->requests == NULL || log->completions == NULL || log->jobs == NULL ||
-        log->replies == NULL) {
+    if (log->requests == nullptr || log->completions == nullptr || log->jobs == nullptr ||
+        log->replies == nullptr) {
         return false;
     }
     (void)poll_set_add_signal(&log->input, mailbox_descriptor(log->requests));
@@ -135,12 +135,13 @@ static void destroy(struct wal_thread *thread)
 /* On failure no thread is left running. */
 static bool start_threads(struct wal_thread *thread)
 {
-    if (pthread_create(&thread->helper.thread, NULL, run_helper, &thread->helper) != 0) {
+    if (pthread_create(&thread->helper.thread, nullptr, run_helper, &thread->helper) !=
+        0) {
         return false;
     }
-    if (pthread_create(&thread->thread, NULL, log_thread_run, &thread->log) != 0) {
+    if (pthread_create(&thread->thread, nullptr, log_thread_run, &thread->log) != 0) {
         mailbox_send(thread->log.jobs, &(struct helper_job){.kind = HELPER_STOP});
-        CHECK(pthread_join(thread->helper.thread, NULL) == 0);
+        CHECK(pthread_join(thread->helper.thread, nullptr) == 0);
         return false;
     }
     return true;
@@ -163,9 +164,9 @@ struct wal_thread *wal_thread_start(struct wal **wal,
     };
     if (!open_mailboxes(thread) || !start_threads(thread)) {
         destroy(thread);
-        return NULL;
+        return nullptr;
     }
-    *wal = NULL;
+    *wal = nullptr;
     return thread;
 }
 
@@ -179,7 +180,7 @@ void wal_thread_append(struct wal_thread *thread, struct queued_record **record)
     mailbox_send(thread->log.requests, &(struct log_request){.kind = LOG_APPEND,
                                                              .sent_ms = clock_now_ms(),
                                                              .record = *record});
-    *record = NULL;
+    *record = nullptr;
 }
 
 void wal_thread_read(struct wal_thread *thread,
@@ -203,7 +204,7 @@ void wal_thread_read(struct wal_thread *thread,
 void wal_thread_set_base(struct wal_thread *thread, const struct wal_base *base)
 {
     struct wal_base own = *base;
-    own.origin = (struct paxos_id){0}; // this node wrote the snapshot, not a restore (C9)
+    own.origin = (struct paxos_id){}; // this node wrote the snapshot, not a restore (C9)
     mailbox_send(thread->log.requests,
                  &(struct log_request){.kind = LOG_SET_BASE, .base = own});
 }
@@ -255,13 +256,13 @@ bool wal_thread_receive(struct wal_thread *thread, struct wal_completion *out_co
 enum wal_status wal_thread_stop(struct wal_thread **thread)
 {
     struct wal_thread *self = *thread;
-    if (self == NULL) {
+    if (self == nullptr) {
         return WAL_OK;
     }
-    *thread = NULL;
+    *thread = nullptr;
     mailbox_send(self->log.requests, &(struct log_request){.kind = LOG_STOP});
-    CHECK(pthread_join(self->thread, NULL) == 0);
-    CHECK(pthread_join(self->helper.thread, NULL) == 0);
+    CHECK(pthread_join(self->thread, nullptr) == 0);
+    CHECK(pthread_join(self->helper.thread, nullptr) == 0);
     enum wal_status status = self->log.has_failed ? WAL_FAILED : WAL_OK;
     struct wal_completion unread;
     while (mailbox_take(self->log.completions, &unread)) {

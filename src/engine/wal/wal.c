@@ -29,7 +29,7 @@ uint8_t *wal_block_body(struct wal *wal)
 
 static void publish_log_bytes(const struct wal *wal)
 {
-    if (wal->settings.progress != NULL) {
+    if (wal->settings.progress != nullptr) {
         atomic_store(&wal->settings.progress->log_bytes, wal->log_file_bytes);
     }
 }
@@ -70,7 +70,7 @@ static int write_header(struct wal *wal, struct wal_segment *next)
 {
     const struct files *files = &wal->files;
     int64_t bytes = files->size_of(files->context, next->handle);
-    struct files_identity identity = {0};
+    struct files_identity identity = {};
     int error =
         bytes < 0 ? (int)bytes : files->identify(files->context, next->handle, &identity);
     if (error != 0) {
@@ -264,8 +264,8 @@ static void index_record(struct wal *wal,
         return;
     }
     struct record_cursor cursor = record_entries(record);
-    struct paxos_entry entry = {0};
-    struct cs_view payload = {0};
+    struct paxos_entry entry = {};
+    struct cs_view payload = {};
     while (record_take_entry(&cursor, &entry, &payload)) {
         // Only the last entry is needed.
     }
@@ -281,7 +281,7 @@ void wal_index_entries(struct wal *wal,
                        uint64_t offset)
 {
     struct cs_view rest = body;
-    struct record record = {0};
+    struct record record = {};
     struct extent_place place = {
         .segment = segment,
         .offset_bytes = offset,
@@ -404,7 +404,7 @@ plan_records(struct cs_view records, struct log_state *after, bool *out_needs_su
 {
     struct wal_block_plan plan = {.body_bytes = records.bytes};
     struct cs_view rest = records;
-    struct record record = {0};
+    struct record record = {};
     *out_needs_superblock = false;
     while (record_take(&rest, &record)) {
         CHECK(log_state_apply(after, &record));
@@ -424,7 +424,7 @@ plan_records(struct cs_view records, struct log_state *after, bool *out_needs_su
 enum wal_status
 wal_commit(struct wal *wal, struct cs_view records, struct wal_commit *out_commit)
 {
-    *out_commit = (struct wal_commit){0};
+    *out_commit = (struct wal_commit){};
     if (wal->has_failed) {
         return WAL_FAILED;
     }
@@ -523,10 +523,10 @@ enum wal_status wal_record_end(struct wal *wal)
 void wal_close(struct wal **wal)
 {
     struct wal *self = *wal;
-    if (self == NULL) {
+    if (self == nullptr) {
         return;
     }
-    *wal = NULL;
+    *wal = nullptr;
     if (!self->is_inspected) {
         (void)wal_record_end(self);
     }
@@ -545,5 +545,5 @@ void wal_close(struct wal **wal)
 void wal_forget_tail(struct wal *wal)
 {
     free(wal->tail);
-    wal->tail = NULL;
+    wal->tail = nullptr;
 }

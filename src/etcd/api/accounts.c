@@ -27,11 +27,11 @@ static void change(struct etcd_call *call, struct auth_change wanted)
                              "keys have: use shorter ones"));
         return;
     }
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     auth_change_pack(&value, &wanted);
     struct request request = {
         .command.op = {.number = OP_AUTH_CHANGE, .value = view_of_buffer(&value)}};
-    (void)call_ask(call, &request, call_reply_header, NULL);
+    (void)call_ask(call, &request, call_reply_header, nullptr);
     buffer_fini(&value);
 }
 
@@ -74,7 +74,7 @@ static void receive_user_add(struct etcd_call *call, const ProtobufCMessage *mes
 {
     const Pb__UserAddRequest *given = (const Pb__UserAddRequest *)message;
     struct auth_change wanted = {AUTH_USER_ADD, .user = name_of(given->name)};
-    if (given->options != NULL && given->options->no_password) {
+    if (given->options != nullptr && given->options->no_password) {
         wanted.secret_kind = SECRET_NONE;
         change(call, wanted);
     } else if (given->password[0] == '\0' && given->hashedpassword[0] != '\0') {
@@ -100,7 +100,7 @@ static void receive_role_grant(struct etcd_call *call, const ProtobufCMessage *m
 {
     const Pb__GrantPermissionRequest *given = (const Pb__GrantPermissionRequest *)message;
     const Pb__Permission *perm = given->perm;
-    if (perm == NULL) {
+    if (perm == nullptr) {
         call_end(call, FAILURE_NO_PERMISSION);
         return;
     }
@@ -217,7 +217,7 @@ static void receive_read(struct etcd_call *call, const ProtobufCMessage *message
                                                 : "";
     struct request request = {
         .command.op = {.number = OP_AUTH_READ, .key = name_of(name), .amount = query}};
-    (void)call_ask(call, &request, TAKE[query], NULL);
+    (void)call_ask(call, &request, TAKE[query], nullptr);
 }
 
 const struct etcd_handler etcd_auth_read_handler = {.receive = receive_read};

@@ -19,9 +19,10 @@ struct login {
  */
 static bool names_user(struct cs_view json, const char *name)
 {
-    struct error start = {0};
+    struct error start = {};
     (void)error_set(&start, "{\"name\":\"%s\"", name);
-    return strchr(name, '"') == NULL && view_begins_with(json, view_of_text(start.text));
+    return strchr(name, '"') == nullptr &&
+           view_begins_with(json, view_of_text(start.text));
 }
 
 static void
@@ -33,7 +34,7 @@ finish_login(struct etcd_call *call, void *context, const struct response *respo
     pb__authenticate_response__init(&reply);
     reply.header = &call->header;
     reply.token = login->token;
-    if ((status == CS_UNAUTHORIZED && user_find_lapse(response->detail) == NULL) ||
+    if ((status == CS_UNAUTHORIZED && user_find_lapse(response->detail) == nullptr) ||
         (status == CS_OK && !names_user(response->result.value, login->name))) {
         call_end(call, FAILURE_BAD_PASSWORD);
     } else if (call_check(call, response)) {
@@ -46,7 +47,7 @@ static struct failure read_password(struct etcd_call *call, struct cs_view passw
 {
     struct login *login = call->state;
     struct token token;
-    struct error ignored = {0};
+    struct error ignored = {};
     if (!call->is_tls) {
         return FAILURE_PLAIN_TOKEN;
     }
@@ -83,7 +84,7 @@ static void log_in(struct etcd_call *call, const Pb__AuthenticateRequest *given)
                                         strnlen(given->password, PASSWORD_BYTES_MAX))}};
     call->credential.kind = CREDENTIAL_NONE; // clients also send their outdated token
     call->credential.bytes = 0;
-    (void)call_ask(call, &request, take_token, NULL);
+    (void)call_ask(call, &request, take_token, nullptr);
 }
 
 static void receive_login(struct etcd_call *call, const ProtobufCMessage *message)
@@ -136,7 +137,7 @@ take_status(struct etcd_call *call, void *context, const struct response *respon
     struct request request = {.command.op.number = OP_CLUSTER};
     if (call->etcd->security != SETTINGS_OPEN &&
         (status == CS_UNAUTHORIZED || status == CS_FORBIDDEN)) {
-        (void)call_ask(call, &request, take_header, NULL);
+        (void)call_ask(call, &request, take_header, nullptr);
     } else if (call_check(call, response)) {
         CHECK(value.bytes == 1 + sizeof(uint64_t));
         reply_status(call, value.data[0] != 0, load_u64(value.data + 1));
@@ -148,7 +149,7 @@ static void receive_status(struct etcd_call *call, const ProtobufCMessage *messa
     (void)message;
     struct request request = {
         .command.op = {.number = OP_AUTH_READ, .amount = AUTH_GET_STATUS}};
-    (void)call_ask(call, &request, take_status, NULL);
+    (void)call_ask(call, &request, take_status, nullptr);
 }
 
 const struct etcd_handler etcd_auth_status_handler = {.receive = receive_status};

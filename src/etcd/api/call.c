@@ -55,8 +55,8 @@ bool etcd_is_ending(const struct etcd *etcd)
 struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
 {
     struct inproc *inproc = inproc_open(etcd->zmq_context, poll, event_data);
-    if (inproc == NULL) {
-        return NULL;
+    if (inproc == nullptr) {
+        return nullptr;
     }
     struct etcd_link *link = alloc_bytes(sizeof *link);
     *link = (struct etcd_link){.etcd = etcd, .inproc = inproc};
@@ -74,10 +74,10 @@ struct etcd_link *etcd_link_open_stream(struct etcd *etcd, struct mux_stream *st
 
 void etcd_link_close(struct etcd_link **link)
 {
-    if (*link != NULL) {
+    if (*link != nullptr) {
         inproc_close(&(*link)->inproc);
         free(*link);
-        *link = NULL;
+        *link = nullptr;
     }
 }
 
@@ -85,7 +85,7 @@ void etcd_link_close(struct etcd_link **link)
 // at once, so that its call learns of a failure. False: the engine has stopped.
 static bool maybe_flush(struct etcd_link *link)
 {
-    return (link->mux == NULL && !etcd_is_ending(link->etcd)) ||
+    return (link->mux == nullptr && !etcd_is_ending(link->etcd)) ||
            inproc_flush(link->inproc);
 }
 
@@ -99,10 +99,10 @@ static void cancel(struct etcd_link *link, uint32_t ticket)
 static void abandon(struct etcd_call *call)
 {
     struct etcd_link *link = call->link;
-    link->last_call = link->last_call == call ? NULL : link->last_call;
+    link->last_call = link->last_call == call ? nullptr : link->last_call;
     while (call->first_ticket != 0) {
         // The end of a mux stream cancels all its watches with one message.
-        if (link->mux == NULL ||
+        if (link->mux == nullptr ||
             inproc_find(link->inproc, call->first_ticket)->operation != OP_WATCH) {
             cancel(link, call->first_ticket);
         }
@@ -154,7 +154,7 @@ void call_send(struct etcd_call *call, const ProtobufCMessage *message)
 
 struct cs_buffer *call_extend(struct etcd_call *call)
 {
-    return call->has_ended ? NULL : call->sink->extend(call->sink);
+    return call->has_ended ? nullptr : call->sink->extend(call->sink);
 }
 
 // Only the first end counts. Most errors tell a client that nothing was applied, so they are
@@ -213,7 +213,7 @@ struct failure call_failure_of(const struct etcd_call *call,
 
 void call_refuse(struct etcd_call *call, const struct response *response)
 {
-    struct error storage = {0};
+    struct error storage = {};
     call_end(call, call_failure_of(call, response, &storage));
 }
 
@@ -262,12 +262,12 @@ void call_pause(struct etcd_call *call,
 // Lets another thread resume the call through the eventfd `signal`; -1 ends that.
 bool call_watch_signal(struct etcd_call *call, int signal)
 {
-    return call->link->mux != NULL && mux_stream_watch_signal(call->link->mux, signal);
+    return call->link->mux != nullptr && mux_stream_watch_signal(call->link->mux, signal);
 }
 
 struct memo *call_memo(const struct etcd_call *call)
 {
-    return call->has_ended ? NULL : call->link->mux->mux->memo;
+    return call->has_ended ? nullptr : call->link->mux->mux->memo;
 }
 
 void call_count(struct etcd_call *call, uint64_t bytes)
@@ -312,7 +312,7 @@ static void maybe_release(struct etcd_call *call)
     const struct etcd_handler *handler = call->method->handler;
     call->is_released = true;
     abandon(call);
-    if (handler != NULL && handler->close != NULL) {
+    if (handler != nullptr && handler->close != nullptr) {
         handler->close(call);
     }
     arena_fini(&call->arena);
@@ -423,8 +423,8 @@ static void note_header(Pb__Header *header, const struct response *response)
 static bool maybe_drain(struct etcd_link *link)
 {
     struct etcd_call *call = link->last_call;
-    link->last_call = NULL;
-    if (call == NULL || call->method->handler->drain == NULL) {
+    link->last_call = nullptr;
+    if (call == nullptr || call->method->handler->drain == nullptr) {
         return false;
     }
     call->method->handler->drain(call);
@@ -441,9 +441,9 @@ bool etcd_link_receive(struct etcd_link *link)
         return maybe_drain(link);
     }
     struct etcd_call *call = pending.owner;
-    if (call != NULL) {
+    if (call != nullptr) {
         link->last_call = call;
-        if (call->sink->notice != NULL) {
+        if (call->sink->notice != nullptr) {
             call->sink->notice(call->sink);
         }
         if (!call->was_admitted && op_row_of(pending.operation)->right != NEEDS_NOTHING &&
@@ -466,8 +466,8 @@ bool etcd_link_receive(struct etcd_link *link)
 static void admit(struct etcd_call *call, const struct etcd_caller *caller)
 {
     const struct etcd_method *method = call->method;
-    if (method->handler == NULL ||
-        (method->advice != NULL && !call->etcd->settings->as_etcd.is_on)) {
+    if (method->handler == nullptr ||
+        (method->advice != nullptr && !call->etcd->settings->as_etcd.is_on)) {
         call_fail(call, ETCD_UNIMPLEMENTED, "consens does not offer %s: %s",
                   strrchr(method->grpc_path, '/') + 1, method->advice);
         return;
@@ -486,7 +486,7 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
                                  struct etcd_sink *sink)
 {
     struct etcd *etcd = link->etcd;
-    size_t state_bytes = method->handler != NULL ? method->handler->state_bytes : 0;
+    size_t state_bytes = method->handler != nullptr ? method->handler->state_bytes : 0;
     struct call_block *block = block_cache_alloc(sizeof *block + state_bytes);
     struct caller anonymous = {.address = view_of_text(caller->address),
                                .source = (uint32_t)caller->descriptor};
@@ -505,8 +505,8 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
         .is_trusted = etcd->security != SETTINGS_SECURE,
     };
     call->header.member_id = etcd->member_id;
-    sink->refusal = NULL;
-    if (method->handler != NULL && method->handler->open != NULL) {
+    sink->refusal = nullptr;
+    if (method->handler != nullptr && method->handler->open != nullptr) {
         method->handler->open(call, caller);
     }
     admit(call, caller);
@@ -529,7 +529,7 @@ void etcd_call_receive(struct etcd_call *call,
     counters_add(call, COUNT_RECEIVED);
     if (!method->takes_stream) {
         call->arena = *arena;
-        *arena = (struct arena){0};
+        *arena = (struct arena){};
     }
     if (wire_bytes > LIMIT_ETCD_REQUEST_BYTES) {
         call_end(call, FAILURE_TOO_LARGE);
@@ -549,8 +549,8 @@ bool etcd_call_is_busy(const struct etcd_call *call)
 void etcd_call_resume(struct etcd_call *call)
 {
     void (*resume)(struct etcd_call *, void *) = call->resume;
-    if (resume != NULL && !call->has_ended) {
-        call->resume = NULL;
+    if (resume != nullptr && !call->has_ended) {
+        call->resume = nullptr;
         resume(call, call->resume_context);
         maybe_release(call);
     }
@@ -563,7 +563,7 @@ void etcd_call_end_input(struct etcd_call *call)
     }
     if (!call->method->takes_stream && !call->has_request) {
         call_fail(call, ETCD_INTERNAL, "consens: the call has no request message");
-    } else if (call->method->handler->end_input != NULL) {
+    } else if (call->method->handler->end_input != nullptr) {
         call->method->handler->end_input(call);
     }
     maybe_release(call);
@@ -578,11 +578,11 @@ bool etcd_call_is_trusted(const struct etcd_call *call)
 void etcd_call_authenticate(struct etcd_call *call)
 {
     if (call->has_ended || call->is_trusted || call->method->is_public ||
-        call->sink->refusal != NULL) {
+        call->sink->refusal != nullptr) {
         return;
     }
     struct request request = {.command.op.number = OP_WHOAMI};
-    (void)call_ask(call, &request, call_take_verdict, NULL);
+    (void)call_ask(call, &request, call_take_verdict, nullptr);
     maybe_release(call);
 }
 
@@ -602,7 +602,7 @@ bool etcd_call_identify(struct etcd_call *call, uint64_t *out_user)
         struct request request = {.command.op.number = OP_READY,
                                   .caller = {.asks_name = true, .is_sequel = true}};
         call->has_asked_name = call->awaits_name = true;
-        (void)call_ask_now(call, &request, take_name, NULL);
+        (void)call_ask_now(call, &request, take_name, nullptr);
         maybe_release(call);
     }
     *out_user = call->user;
@@ -612,8 +612,8 @@ bool etcd_call_identify(struct etcd_call *call, uint64_t *out_user)
 void etcd_call_close(struct etcd_call **call)
 {
     struct etcd_call *closing = *call;
-    *call = NULL;
-    if (closing != NULL) {
+    *call = nullptr;
+    if (closing != nullptr) {
         closing->has_ended = true;
         maybe_release(closing);
         block_cache_free(closing);

@@ -7,7 +7,7 @@
 
 static struct cs_view without_scheme(struct cs_view field)
 {
-    struct cs_view scheme = {0};
+    struct cs_view scheme = {};
     struct cs_view rest = field;
     (void)text_take_part(&rest, ' ', &scheme);
     return text_equals_any_case(scheme, "Bearer") ? text_trim(rest) : field;
@@ -34,7 +34,7 @@ static void read_login(struct etcd_call *call, struct cs_view token)
 static struct failure
 read_token(struct etcd_call *call, struct cs_view token, bool is_tls)
 {
-    struct error ignored = {0};
+    struct error ignored = {};
     call->has_native_token = token_has_prefix(token);
     if (!is_tls) {
         return FAILURE_PLAIN_TOKEN;
@@ -52,9 +52,9 @@ struct failure call_read_credential(struct etcd_call *call,
 {
     const enum settings_security security = call->etcd->security;
     const struct cs_view token = without_scheme(caller->token);
-    bool has_name = caller->client_name.data != NULL;
+    bool has_name = caller->client_name.data != nullptr;
     bool is_login = view_begins_with(token, view_of_text(LOGIN_PREFIX));
-    struct error ignored = {0};
+    struct error ignored = {};
     if (security == SETTINGS_SECURE
             ? token.bytes > 0 && !is_login
             : security == SETTINGS_MIXED && token_has_prefix(token)) {
@@ -77,7 +77,7 @@ struct failure call_read_credential(struct etcd_call *call,
 const char *call_cancel_reason(const struct etcd_call *call, struct failure failure)
 {
     bool is_final = call->has_native_token && failure_is(failure, FAILURE_BAD_TOKEN);
-    return is_final ? NULL : failure_cancel_reason(failure);
+    return is_final ? nullptr : failure_cancel_reason(failure);
 }
 
 /*
@@ -89,7 +89,7 @@ void call_refuse_credential(struct etcd_call *call, struct failure failure)
     if (call->method->request == &pb__watch_request__descriptor) {
         call->sink->refusal = call_cancel_reason(call, failure);
     }
-    if (call->sink->refusal == NULL) {
+    if (call->sink->refusal == nullptr) {
         call_end(call, failure);
     }
 }
@@ -104,7 +104,7 @@ void call_take_verdict(struct etcd_call *call,
         return;
     }
     if (call->method->is_lasting && response->result.status == CS_UNAUTHORIZED) {
-        struct error storage = {0};
+        struct error storage = {};
         call_refuse_credential(call, call_failure_of(call, response, &storage));
     } else {
         (void)call_check(call, response);

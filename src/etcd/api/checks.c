@@ -125,7 +125,7 @@ struct failure
 checks_txn(const Pb__TxnRequest *txn, struct arena *arena, struct txn_survey *out_survey)
 {
     const struct room room = {LIMIT_ETCD_TXN_OPERATIONS, LIMIT_ETCD_TXN_DEPTH};
-    *out_survey = (struct txn_survey){0};
+    *out_survey = (struct txn_survey){};
     struct failure failure = check_shape(txn, room, out_survey);
     if (failure.code != ETCD_OK) {
         return failure;

@@ -71,7 +71,7 @@ static void begin(struct etcd_call *call, struct query query)
     struct request request = {
         .command.op = {.number = OP_PERMIT,
                        .amount = call->method->needs_root || query.needs_root}};
-    (void)call_ask(call, &request, take_caller, NULL);
+    (void)call_ask(call, &request, take_caller, nullptr);
 }
 
 static char *copy_text(struct etcd_call *call, struct cs_view text)
@@ -88,7 +88,7 @@ static const struct cluster_member *find_member(const struct cluster_report *rep
             return &report->members[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* ---- MemberList ---- */
@@ -126,7 +126,7 @@ static void receive_members(struct etcd_call *call, const ProtobufCMessage *mess
                        call->credential.kind == CREDENTIAL_NONE;
     if (((const Pb__MemberListRequest *)message)->linearizable && !is_stranger) {
         struct request read = {.command.op = {.number = OP_LEASES, .lease = UINT64_MAX}};
-        (void)call_ask(call, &read, take_barrier, NULL);
+        (void)call_ask(call, &read, take_barrier, nullptr);
     } else {
         begin(call, (struct query){.finish = finish_members});
     }
@@ -148,14 +148,14 @@ static void begin_change(struct etcd_call *call, struct query query)
     }
     struct request read = {.command.op = {.number = OP_LEASES, .lease = UINT64_MAX}};
     *(struct query *)call->state = query;
-    (void)call_ask(call, &read, take_caller, NULL);
+    (void)call_ask(call, &read, take_caller, nullptr);
 }
 
 static void ask_change(struct etcd_call *call,
                        const struct entry_change *change,
                        call_callback *callback)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     entry_change_pack(&value, change);
     struct request request = {
         .command.op = {.number = OP_MEMBER_ENTRY, .value = view_of_buffer(&value)}};
@@ -189,7 +189,7 @@ static void finish_add(struct etcd_call *call, const struct cluster_report *repo
     const struct cluster_member *added = find_member(report, query->query.entry.id);
     Pb__Member *members[CLUSTER_MEMBERS_MAX];
     Pb__MemberAddResponse reply = PB__MEMBER_ADD_RESPONSE__INIT;
-    if (added == NULL) { // another client has removed it already
+    if (added == nullptr) { // another client has removed it already
         call_end(call, FAILURE_NO_MEMBER);
         return;
     }
@@ -327,7 +327,7 @@ static void change_member(struct etcd_call *call, const struct cluster_report *r
     struct query *query = call->state;
     const struct cluster_member *member =
         find_member(report, ((const Pb__MemberRequest *)query->request)->id);
-    if (member == NULL) {
+    if (member == nullptr) {
         call_end(call, FAILURE_NO_MEMBER);
     } else if (call->method->action == OP_MEMBER_PROMOTE && !member->is_learner) {
         call_end(call, FAILURE_NO_LEARNER);
@@ -394,14 +394,14 @@ static void finish_status(struct etcd_call *call, const struct cluster_report *r
         errors[reply.n_errors++] = copy_text(call, view_of_text(FAILURE_NO_LEADER.text));
     }
     if (report->is_full) {
-        struct error alarm = {0};
+        struct error alarm = {};
         (void)error_set(&alarm, "memberID:%llu alarm:NOSPACE ",
                         (unsigned long long)call->header.member_id);
         errors[reply.n_errors++] = copy_text(call, view_of_text(alarm.text));
     }
     const struct cluster_member *own = find_member(report, call->header.member_id);
     // A stranger's header may lack the id.
-    reply.islearner = own != NULL ? own->is_learner : call->header.member_id != 0;
+    reply.islearner = own != nullptr ? own->is_learner : call->header.member_id != 0;
     call_reply(call, &reply.base);
 }
 
@@ -435,7 +435,7 @@ static void receive_status(struct etcd_call *call, const ProtobufCMessage *messa
     if (call->credential.kind == CREDENTIAL_NONE) {
         ask_report(call);
     } else {
-        (void)call_ask(call, &permit, take_status_caller, NULL);
+        (void)call_ask(call, &permit, take_status_caller, nullptr);
     }
 }
 
@@ -490,12 +490,12 @@ static void move_leader(struct etcd_call *call, const struct cluster_report *rep
     const struct query *query = call->state;
     uint64_t target = ((const Pb__MoveLeaderRequest *)query->request)->targetid;
     const struct cluster_member *member = find_member(report, target);
-    if (member == NULL || member->is_learner || member->is_reserved) {
+    if (member == nullptr || member->is_learner || member->is_reserved) {
         call_end(call, FAILURE_BAD_TRANSFEREE);
         return;
     }
     struct request request = {.command.op = {.number = OP_LEADER, .key = member->name}};
-    (void)call_ask(call, &request, call_reply_header, NULL);
+    (void)call_ask(call, &request, call_reply_header, nullptr);
 }
 
 static void receive_move_leader(struct etcd_call *call, const ProtobufCMessage *message)

@@ -29,7 +29,7 @@ void etcd_count_start(struct etcd *etcd, const struct etcd_method *method)
 
 void counters_add(const struct etcd_call *call, enum count_kind kind)
 {
-    if (call->method->grpc_path != NULL) { // pages such as /metrics have no row
+    if (call->method->grpc_path != nullptr) { // pages such as /metrics have no row
         (void)atomic_fetch_add(&counters_of(call->etcd, call->method)->counts[kind], 1);
     }
 }

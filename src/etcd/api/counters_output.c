@@ -67,7 +67,7 @@ static size_t collect(const struct counters *counters, struct sample *samples)
             add_row(sample, &counters->methods[row++]);
         }
         set_labels(sample);
-        count += sample->method->handler != NULL || sample->counts[COUNT_STARTED] > 0;
+        count += sample->method->handler != nullptr || sample->counts[COUNT_STARTED] > 0;
     }
     return count;
 }
@@ -100,13 +100,14 @@ static void write_sums(const struct sample *samples, size_t count, struct cs_buf
 {
     struct metric requests = metric_of(
         out, "counter", "etcd_server_client_requests_total", "Calls that have begun.");
-    uint64_t started[2] = {0}; // unary calls, and streams
+    uint64_t started[2] = {}; // unary calls, and streams
     uint64_t ranges = 0;
     for (const struct sample *sample = samples; sample < samples + count; sample++) {
         started[sample->method->gives_stream] += sample->counts[COUNT_STARTED];
         ranges += sample->counts[COUNT_RANGES];
     }
-    struct metric_label labels[3] = {{"client_api_version", "unknown"}, {"type", NULL}};
+    struct metric_label labels[3] = {{"client_api_version", "unknown"},
+                                     {"type", nullptr}};
     for (size_t is_stream = 0; is_stream < 2; is_stream++) {
         labels[1].value = is_stream ? "stream" : "unary";
         metric_add(&requests, labels, started[is_stream]);
@@ -147,7 +148,7 @@ static void write_special(const struct sample *sample, struct cs_buffer *out)
                                ? "etcd_mvcc_hash_duration_seconds"
                                : "etcd_mvcc_hash_rev_duration_seconds";
         struct metric durations = metric_of(out, "histogram", name, "Time to hash keys.");
-        metric_add_timings(&durations, NULL, &sample->timings);
+        metric_add_timings(&durations, nullptr, &sample->timings);
     }
 }
 

@@ -70,7 +70,7 @@ finish_write(struct etcd_call *call, void *context, const struct response *respo
 
 static void write_key(struct etcd_call *call, struct change *change, uint64_t revision)
 {
-    if (call->sink->has_left != NULL && call->sink->has_left(call->sink)) {
+    if (call->sink->has_left != nullptr && call->sink->has_left(call->sink)) {
         call_end(call, FAILURE_TIMED_OUT);
         return;
     }
@@ -82,9 +82,9 @@ static void write_key(struct etcd_call *call, struct change *change, uint64_t re
                                            .relation = RELATION_LESS,
                                            .key = change->operation.key,
                                            .number = revision + 1};
-    struct cs_buffer tests = {0};
-    struct cs_buffer steps = {0};
-    struct cs_buffer packed = {0};
+    struct cs_buffer tests = {};
+    struct cs_buffer steps = {};
+    struct cs_buffer packed = {};
     if (change->has_created) {
         txn_condition_pack(&tests, &is_same);
     }
@@ -149,7 +149,7 @@ static void
 write_as(struct etcd_call *call, const Pb__LeaderKey *leader, struct operation operation)
 {
     struct change *change = call->state;
-    if (leader == NULL) {
+    if (leader == nullptr) {
         lineup_fail(call, "\"leader\" field must be provided");
     } else if (check_key(call, leader->key)) {
         operation.key = message_view(leader->key);
@@ -168,9 +168,9 @@ static void receive_proclaim(struct etcd_call *call, const ProtobufCMessage *mes
     const struct operation put = {
         .number = OP_PUT,
         .value = message_view(proclaim->value),
-        .lease = leader != NULL ? (uint64_t)leader->lease : 0,
+        .lease = leader != nullptr ? (uint64_t)leader->lease : 0,
         // Without a lease the key would never expire.
-        .flags = leader != NULL && leader->lease == 0 ? OPERATION_KEEPS : 0};
+        .flags = leader != nullptr && leader->lease == 0 ? OPERATION_KEEPS : 0};
     write_as(call, leader, put);
 }
 
@@ -248,7 +248,7 @@ static void follow(struct etcd_call *call)
         lineup_watch(lineup, call, lineup->found.key, lineup->revision,
                      take_proclamation);
     } else {
-        lineup_watch(lineup, call, view_of(NULL, 0), lineup->revision, take_candidate);
+        lineup_watch(lineup, call, view_of(nullptr, 0), lineup->revision, take_candidate);
     }
 }
 

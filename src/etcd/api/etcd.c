@@ -30,9 +30,9 @@ struct etcd *etcd_new(void *zmq_context,
 void etcd_destroy(struct etcd **etcd)
 {
     export_thread_await_all();
-    if (*etcd != NULL) {
+    if (*etcd != nullptr) {
         free((*etcd)->counters);
     }
     free(*etcd);
-    *etcd = NULL;
+    *etcd = nullptr;
 }

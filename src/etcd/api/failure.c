@@ -27,7 +27,7 @@ const char *failure_cancel_reason(struct failure failure)
     if (failure_is(failure, FAILURE_DENIED)) {
         return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
     }
-    return NULL;
+    return nullptr;
 }
 
 struct failure failure_of_verdict(enum auth_verdict verdict)
@@ -110,7 +110,7 @@ struct failure failure_of(const struct response *response,
 {
     enum cs_status status = response->result.status;
     const char *lapse = user_find_lapse(response->detail);
-    if (lapse != NULL) { // no new login would help
+    if (lapse != nullptr) { // no new login would help
         (void)error_set(storage, "consens: %s", lapse);
         return (struct failure){ETCD_UNAUTHENTICATED, storage->text};
     }

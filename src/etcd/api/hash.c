@@ -51,7 +51,7 @@ static call_callback take_page;
 
 static void ask_page(struct etcd_call *call, struct cs_view after)
 {
-    static const uint8_t ZERO[1] = {0}; // as both ends of a range: all keys
+    static const uint8_t ZERO[1] = {}; // as both ends of a range: all keys
     struct hashing *hashing = call->state;
     struct scan *scan = &hashing->scan;
     struct request request = {
@@ -67,7 +67,7 @@ static void ask_page(struct etcd_call *call, struct cs_view after)
         request.caller.scan.page_bytes = scan_page_bytes(call);
         request.caller.scan.flags = SCAN_HAS_BEGUN;
     }
-    (void)call_ask(call, &request, take_page, NULL);
+    (void)call_ask(call, &request, take_page, nullptr);
 }
 
 /* Begins at the first key: initially, and after the history has lost the scan's revision. */
@@ -77,7 +77,7 @@ static void start_over(struct etcd_call *call)
     scan_fini(call, &hashing->scan);
     hashing->scan.revision = hashing->named_revision;
     hashing->digest = 0;
-    ask_page(call, view_of(NULL, 0));
+    ask_page(call, view_of(nullptr, 0));
 }
 
 static void
@@ -102,7 +102,7 @@ take_page(struct etcd_call *call, void *context, const struct response *response
         hashing->scan.revision = response->revision;
     }
     struct response_item item;
-    struct cs_view last_key = {0};
+    struct cs_view last_key = {};
     for (struct cs_view rest = response->result.value;
          response_item_take(&rest, &item);) {
         hashing->digest = add_item(hashing->digest, &item);
@@ -150,7 +150,7 @@ take_permit(struct etcd_call *call, void *context, const struct response *respon
         return;
     }
     if (hashing->is_hash_kv) {
-        (void)call_ask(call, &request, take_report, NULL);
+        (void)call_ask(call, &request, take_report, nullptr);
     } else {
         start_over(call);
     }
@@ -166,7 +166,7 @@ static void receive_hash(struct etcd_call *call, const ProtobufCMessage *message
         hashing->named_revision = revision > 0 ? (uint64_t)revision : 0;
     }
     struct request request = {.command.op = {.number = OP_PERMIT, .amount = 1}};
-    (void)call_ask(call, &request, take_permit, NULL);
+    (void)call_ask(call, &request, take_permit, nullptr);
 }
 
 const struct etcd_handler etcd_hash_handler = {.state_bytes = sizeof(struct hashing),

@@ -22,7 +22,7 @@ static Pb__HealthResponse reply_of(bool is_ready)
 static void ask_ready(struct etcd_call *call, call_callback *callback)
 {
     struct request request = {.command.op.number = OP_READY};
-    (void)call_ask(call, &request, callback, NULL);
+    (void)call_ask(call, &request, callback, nullptr);
 }
 
 static bool names_unknown_service(const ProtobufCMessage *message)
@@ -111,7 +111,7 @@ static void follow(struct etcd_call *call, bool is_ready)
         watch->is_serving = is_serving;
         call_send(call, &reply.base);
     }
-    call_pause(call, poll_health, NULL);
+    call_pause(call, poll_health, nullptr);
 }
 
 static void

@@ -7,7 +7,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 
-static const uint8_t ZERO[1] = {0};
+static const uint8_t ZERO[1] = {};
 
 /* The first possible key after bytes that are too long for a key. Empty: there is none. */
 static struct cs_view key_after(struct cs_view bytes, struct arena *arena)

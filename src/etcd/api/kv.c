@@ -84,7 +84,7 @@ static void receive_put(struct etcd_call *call, const ProtobufCMessage *message)
     const Pb__PutRequest *put = (const Pb__PutRequest *)message;
     if (call_pass(call, checks_put(put))) {
         struct request request = {.command.op = writes_put_operation(put)};
-        (void)call_ask(call, &request, finish_put, NULL);
+        (void)call_ask(call, &request, finish_put, nullptr);
     }
 }
 
@@ -97,7 +97,7 @@ static void receive_compact(struct etcd_call *call, const ProtobufCMessage *mess
     int64_t revision = ((const Pb__CompactRequest *)message)->revision;
     struct request request = {.command.op = {.number = OP_COMPACT, .amount = revision}};
     if (call_pass(call, revision < 0 ? FAILURE_COMPACTED : FAILURE_NONE)) {
-        (void)call_ask(call, &request, call_reply_header, NULL);
+        (void)call_ask(call, &request, call_reply_header, nullptr);
     }
 }
 

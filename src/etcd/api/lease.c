@@ -66,7 +66,7 @@ static void receive_revoke(struct etcd_call *call, const ProtobufCMessage *messa
     int64_t id = ((const Pb__Lease *)message)->id;
     struct request request = request_of(OP_LEASE_REVOKE, id);
     if (call_pass(call, id == 0 ? FAILURE_NO_LEASE : FAILURE_NONE)) {
-        (void)call_ask(call, &request, call_reply_header, NULL);
+        (void)call_ask(call, &request, call_reply_header, nullptr);
     }
 }
 
@@ -266,7 +266,7 @@ take_lease(struct etcd_call *call, void *context, const struct response *respons
         return;
     }
     struct response_item item;
-    ProtobufCBinaryData key = {0};
+    ProtobufCBinaryData key = {};
     struct cs_view rest = response->result.value;
     while (pages->request->keys && response_item_take(&rest, &item)) {
         key = (ProtobufCBinaryData){item.key.bytes, arena_copy(&call->arena, item.key)};
@@ -303,7 +303,7 @@ static void receive_time_to_live(struct etcd_call *call, const ProtobufCMessage 
 {
     struct pages *pages = call->state;
     pages->request = (const Pb__TimeToLiveRequest *)message;
-    ask_lease(call, view_of(NULL, 0));
+    ask_lease(call, view_of(nullptr, 0));
 }
 
 const struct etcd_handler etcd_time_to_live_handler = {.state_bytes =

@@ -213,7 +213,7 @@ static struct command rewrite_of(const struct contender *contender)
     put.condition_revision = contender->lineup.own_modified;
     if (contender->has_joined) {
         put.op.flags = OPERATION_KEEPS_VALUE;
-        put.op.value = view_of(NULL, 0);
+        put.op.value = view_of(nullptr, 0);
     }
     return put;
 }

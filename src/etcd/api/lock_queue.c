@@ -119,7 +119,7 @@ take_page(struct etcd_call *call, void *context, const struct response *response
     if (!lineup_check(lineup, call, response)) {
         return;
     }
-    struct cs_view last = {0};
+    struct cs_view last = {};
     struct response_item item;
     for (struct cs_view rest = response->result.value;
          response_item_take(&rest, &item);) {
@@ -145,7 +145,7 @@ void lineup_read(struct lineup *lineup,
     lineup->revision = 0;
     lineup->own_modified = 0;
     lineup->has_found = false;
-    ask_page(lineup, call, view_of(NULL, 0));
+    ask_page(lineup, call, view_of(nullptr, 0));
 }
 
 /* ---- watching ---- */

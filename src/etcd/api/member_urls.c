@@ -90,7 +90,7 @@ struct member_urls member_urls_choose(const struct settings_node *own,
 static size_t split(struct etcd_call *call, struct cs_view urls, char ***out_list)
 {
     size_t count = 0;
-    struct cs_view url = {0};
+    struct cs_view url = {};
     for (struct cs_view rest = urls; entry_urls_take(&rest, &url);) {
         count++;
     }
@@ -143,7 +143,7 @@ bool member_urls_join(struct etcd_call *call,
         const struct cs_view url = text_trim(view_of_text(urls[i]));
         struct as_etcd_url parsed;
         struct error unused;
-        if (bytes + url.bytes > ENTRY_URLS_BYTES_MAX || strchr(urls[i], ',') != NULL ||
+        if (bytes + url.bytes > ENTRY_URLS_BYTES_MAX || strchr(urls[i], ',') != nullptr ||
             !as_etcd_parse_peer_url(url, &parsed, &unused)) {
             return call_pass(call, FAILURE_BAD_URLS);
         }
@@ -159,7 +159,7 @@ bool member_urls_join(struct etcd_call *call,
 
 static bool has_https(struct cs_view list)
 {
-    struct cs_view url = {0};
+    struct cs_view url = {};
     struct as_etcd_url parsed;
     struct error unused;
     while (entry_urls_take(&list, &url)) {
@@ -178,7 +178,7 @@ bool member_urls_check_security(struct etcd_call *call, struct cs_view list)
 {
     const struct as_etcd *etcd = &call->etcd->settings->as_etcd;
     bool has_secret = etcd->peer_secret[0] != '\0';
-    struct error why = {0};
+    struct error why = {};
     if (etcd->is_peer_closed ||
         (has_https(list) && !has_secret && !etcd->is_peer_anonymous)) {
         error_add(&why, "%s. Make it with `",

@@ -34,7 +34,7 @@ const struct etcd_method ETCD_METHODS[] = {
     {METHOD(KV "Txn", "/kv/txn", txn_request, txn)},
     {METHOD(KV "DeleteRange", "/kv/deleterange", delete_request, delete)},
     {METHOD(KV "Compact", "/kv/compaction", compact_request, compact)},
-    {METHOD(KV "RangeStream", NULL, range_request, range), .gives_stream = true},
+    {METHOD(KV "RangeStream", nullptr, range_request, range), .gives_stream = true},
     {METHOD(LEASE "LeaseGrant", "/lease/grant", grant_request, grant)},
     {METHOD(LEASE "LeaseKeepAlive", "/lease/keepalive", lease, keep_alive),
      .takes_stream = true, .gives_stream = true},
@@ -65,9 +65,9 @@ const struct etcd_method ETCD_METHODS[] = {
             move_leader_request, move_leader), .needs_root = true},
     {METHOD(MAINTENANCE "Hash", "/maintenance/hash", empty, hash)},
     {METHOD(MAINTENANCE "HashKV", "/maintenance/hashkv", hash_kv_request, hash)},
-    {METHOD(HEALTH "Check", NULL, health_request, health), .is_public = true},
-    {METHOD(HEALTH "List", NULL, empty, health_list), .is_public = true},
-    {METHOD(HEALTH "Watch", NULL, health_request, health_watch), .is_public = true,
+    {METHOD(HEALTH "Check", nullptr, health_request, health), .is_public = true},
+    {METHOD(HEALTH "List", nullptr, empty, health_list), .is_public = true},
+    {METHOD(HEALTH "Watch", nullptr, health_request, health_watch), .is_public = true,
      .gives_stream = true},
     {METHOD(AUTH "Authenticate", "/auth/authenticate", authenticate_request,
             authenticate), .is_public = true},
@@ -130,27 +130,27 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
             return &ETCD_METHODS[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct etcd_method *etcd_method_of_json(struct cs_view path)
 {
     const uint8_t *slash =
-        path.bytes > 1 ? memchr(path.data + 1, '/', path.bytes - 1) : NULL;
-    if (slash == NULL) {
-        return NULL;
+        path.bytes > 1 ? memchr(path.data + 1, '/', path.bytes - 1) : nullptr;
+    if (slash == nullptr) {
+        return nullptr;
     }
     struct cs_view version = view_of(path.data, (size_t)(slash - path.data));
     struct cs_view rest = view_of(slash, path.bytes - version.bytes);
     if (!view_is_text(version, "/v3") && !view_is_text(version, "/v3beta") &&
         !view_is_text(version, "/v3alpha")) {
-        return NULL;
+        return nullptr;
     }
     for (size_t i = 0; i < ETCD_METHOD_COUNT; i++) {
-        if (ETCD_METHODS[i].json_path != NULL &&
+        if (ETCD_METHODS[i].json_path != nullptr &&
             view_is_text(rest, ETCD_METHODS[i].json_path)) {
             return &ETCD_METHODS[i];
         }
     }
-    return NULL;
+    return nullptr;
 }

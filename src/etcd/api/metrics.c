@@ -18,7 +18,7 @@ static void write_info(struct cs_buffer *out,
                        const char *help,
                        struct metric_label label)
 {
-    const struct metric_label labels[] = {label, {0}};
+    const struct metric_label labels[] = {label, {}};
     struct metric info = metric_of(out, "gauge", name, help);
     metric_add(&info, labels, 1);
 }
@@ -41,7 +41,7 @@ static void write_identity(uint64_t member_id, struct cs_buffer *out)
 static void send_metrics(struct etcd_call *call, struct cs_view of_engine)
 {
     struct cs_buffer *out = call_extend(call);
-    if (out != NULL) {
+    if (out != nullptr) {
         buffer_append(out, of_engine.data, of_engine.bytes);
         if (of_engine.bytes == 0) {
             metric_write_gauge(out, "etcd_server_has_leader",
@@ -68,9 +68,9 @@ static void receive_metrics(struct etcd_call *call, const ProtobufCMessage *mess
     (void)message;
     struct request request = {.command.op.number = OP_METRICS};
     if (!etcd_is_loading(call->etcd)) {
-        (void)call_ask(call, &request, take_metrics, NULL);
+        (void)call_ask(call, &request, take_metrics, nullptr);
     } else if (call->is_trusted) {
-        send_metrics(call, view_of(NULL, 0));
+        send_metrics(call, view_of(nullptr, 0));
     } else {
         call_end(call, OWN_FAILURE(UNAVAILABLE, "this node is loading its data, and "
                                                 "cannot check a credential yet"));
@@ -91,8 +91,8 @@ take_report(struct etcd_call *call, void *context, const struct response *respon
     (void)context;
     uint8_t *problems = call->state;
     struct cluster_report report;
-    struct cs_buffer *out = call_check(call, response) ? call_extend(call) : NULL;
-    if (out != NULL) {
+    struct cs_buffer *out = call_check(call, response) ? call_extend(call) : nullptr;
+    if (out != nullptr) {
         bool is_unpacked = cluster_report_unpack(response->result.value, &report);
         CHECK(is_unpacked);
         *problems |= (uint8_t)report.problems;
@@ -106,7 +106,7 @@ static void ask_report(struct etcd_call *call, const ProtobufCMessage *message)
     (void)message;
     struct request request = {.command.op.number = OP_CLUSTER};
     call->deadline_ms = 0; // it does not wait
-    (void)call_ask_now(call, &request, take_report, NULL);
+    (void)call_ask_now(call, &request, take_report, nullptr);
 }
 
 const struct etcd_method etcd_local_probe = {
@@ -121,14 +121,14 @@ take_readiness(struct etcd_call *call, void *context, const struct response *res
     (void)context;
     uint8_t *problems = call->state;
     *problems = response->result.status == CS_OK ? 0 : PROBLEM_UNREADY;
-    ask_report(call, NULL);
+    ask_report(call, nullptr);
 }
 
 static void ask_readiness(struct etcd_call *call, const ProtobufCMessage *message)
 {
     (void)message;
     struct request request = {.command.op.number = OP_READY};
-    (void)call_ask(call, &request, take_readiness, NULL);
+    (void)call_ask(call, &request, take_readiness, nullptr);
 }
 
 const struct etcd_method etcd_full_probe = {

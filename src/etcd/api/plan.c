@@ -166,7 +166,7 @@ static bool finish_packing(struct packing *packing, struct cs_buffer *out_packed
 
 static void add_branch(struct packing *packing, struct guard guard)
 {
-    buffer_append(&packing->sizes, &(struct branch_size){0}, sizeof(struct branch_size));
+    buffer_append(&packing->sizes, &(struct branch_size){}, sizeof(struct branch_size));
     packing->branch_count++;
     buffer_append(&packing->guards, &guard, sizeof guard);
     packing->open = guard;
@@ -229,7 +229,7 @@ static void maybe_add_closed_branch(struct packing *packing)
 {
     if (!packing->has_closed_branch) {
         packing->has_closed_branch = true;
-        add_branch(packing, (struct guard){0});
+        add_branch(packing, (struct guard){});
         add_branch(packing, (struct guard){(uint16_t)packing->branch_count, false});
     }
 }
@@ -272,15 +272,15 @@ static struct failure pack_txn(const Pb__TxnRequest *txn,
     struct packing packing = {.arena = arena, .has_operations = plan->has_writes};
     packing.deferred = plan->deferred;
     if (plan->deferred.count > 0) { // branch 1 always holds
-        add_branch(&packing, (struct guard){0});
+        add_branch(&packing, (struct guard){});
     }
-    add_txn(&packing, txn, (struct guard){0});
+    add_txn(&packing, txn, (struct guard){});
     if (has_account) {
         packing.late_cursor = 0;
         add_omitted(&packing, txn, true);
     }
     if (packing.branch_count == 0) {
-        add_branch(&packing, (struct guard){0});
+        add_branch(&packing, (struct guard){});
     }
     return finish_packing(&packing, out_packed) ? FAILURE_NONE : FAILURE_TOO_LARGE;
 }

@@ -150,7 +150,7 @@ void range_response_add(struct range_response *range,
                         struct cs_view *out_last_key)
 {
     struct response_item item;
-    *out_last_key = view_of(NULL, 0);
+    *out_last_key = view_of(nullptr, 0);
     if (range->keys.end.bytes == 0) {
         if (result->status == CS_OK) {
             visit(range, keys_pair_of_result(range->keys.key, result));
@@ -269,10 +269,10 @@ static void own_rows(struct range_response *range)
     for (; range->owned_count < range_response_row_count(range); range->owned_count++) {
         Pb__KeyValue *pair = range_response_pair(range, range->owned_count);
         pair->key.data = arena_copy(&range->owned, message_view(pair->key));
-        bool is_omitted = pair->value.len == 0 || pair->value.data == NULL ||
+        bool is_omitted = pair->value.len == 0 || pair->value.data == nullptr ||
                           (omits_values && pair->value.len > KEPT_VALUE_BYTES_MAX);
         pair->value.data =
-            is_omitted ? NULL : arena_copy(&range->owned, message_view(pair->value));
+            is_omitted ? nullptr : arena_copy(&range->owned, message_view(pair->value));
     }
 }
 
@@ -282,7 +282,7 @@ static void own_rows(struct range_response *range)
  */
 void range_response_keep(struct range_response *range)
 {
-    struct arena outdated = {0};
+    struct arena outdated = {};
     if (range->is_deferred && !range_response_is_sorted(range)) {
         measure_rows(range);
         range_response_clear(range);
@@ -290,7 +290,7 @@ void range_response_keep(struct range_response *range)
     if (range_response_row_count(range) / 2 >= limit_of(range->request)) {
         sort_and_cut(range);
         outdated = range->owned;
-        range->owned = (struct arena){0};
+        range->owned = (struct arena){};
         range->owned_count = 0;
     }
     own_rows(range);

@@ -45,8 +45,8 @@ static void send_piece(struct etcd_call *call, Pb__RangeResponse *piece)
 static void send_frame(struct etcd_call *call, struct range_sender *sender, size_t offset)
 {
     size_t bytes = offset - sender->frame_sent_bytes;
-    struct cs_buffer *out = bytes > 0 ? call_extend(call) : NULL;
-    if (out != NULL) {
+    struct cs_buffer *out = bytes > 0 ? call_extend(call) : nullptr;
+    if (out != nullptr) {
         buffer_append(out, sender->frame.data + sender->frame_sent_bytes, bytes);
     }
     sender->frame_sent_bytes = offset;
@@ -71,7 +71,8 @@ send_rows(struct etcd_call *call, struct range_sender *sender, size_t first, siz
     bool is_first = sender->sent_count == 0;
     uint64_t bytes = 0;
     // Clients stop reading at their limit, so the last pairs come with the header (N6).
-    if (sender->last_piece != NULL && sender->sent_count + count == range->late_count) {
+    if (sender->last_piece != nullptr &&
+        sender->sent_count + count == range->late_count) {
         pairs = *sender->last_piece;
     }
     pairs.n_kvs = count;
@@ -87,13 +88,13 @@ send_rows(struct etcd_call *call, struct range_sender *sender, size_t first, siz
             ? sender->sent_bytes != range->late_bytes
             : sender->sent_bytes >= range->late_bytes) {
         fail_as_changed(call);
-    } else if (count > 0 && sender->last_piece != NULL) {
+    } else if (count > 0 && sender->last_piece != nullptr) {
         send_piece(call, &pairs);
     } else if (count > 0) {
         struct cs_buffer *out = call_extend(call);
-        if (out != NULL && range->deletion != NULL) {
+        if (out != nullptr && range->deletion != nullptr) {
             chunked_pack_put_previous(out, range->format, &pairs, is_first);
-        } else if (out != NULL) {
+        } else if (out != nullptr) {
             chunked_pack_put_pairs(out, range->format, &pairs, is_first);
         }
     }
@@ -212,7 +213,7 @@ static void ask_values(struct etcd_call *call, struct range_sender *sender)
          (bytes < page_bytes || index < end_min) && index < range->late_count; index++) {
         Pb__KeyValue *pair = range_response_pair(range, index);
         bytes += chunked_pack_pair_bytes(CHUNKED_PACK_PROTOBUF, pair);
-        if (pair->value.len > 0 && pair->value.data == NULL) {
+        if (pair->value.len > 0 && pair->value.data == nullptr) {
             struct fetch *fetch = arena_reserve(&sender->values, sizeof *fetch);
             const struct operation get = {.number = OP_GET,
                                           .key = message_view(pair->key)};
@@ -242,7 +243,7 @@ static void begin_next_range(struct etcd_call *call, struct range_sender *sender
             return;
         }
     }
-    if (sender->last_piece != NULL && sender->sent_count == 0) { // it is the only one
+    if (sender->last_piece != nullptr && sender->sent_count == 0) { // it is the only one
         send_piece(call, sender->last_piece);
     }
     send_frame(call, sender, sender->frame.bytes);
@@ -256,7 +257,7 @@ take_warning(struct etcd_call *call, void *context, const struct response *respo
     struct range_sender *sender = context;
     sender->is_warned = response->result.status == CS_OK;
     if (sender->is_paused) {
-        call_pause(call, NULL, NULL);
+        call_pause(call, nullptr, nullptr);
         advance(call, sender);
     }
 }

@@ -44,7 +44,7 @@ void scan_fini(struct etcd_call *call, struct scan *scan)
         (void)atomic_fetch_sub(&call->etcd->scan_count, 1);
     }
     scan->range_response_count = 0;
-    scan->step = (struct scan_step){0};
+    scan->step = (struct scan_step){};
     scan->other_bytes = 0;
     scan->other_late_bytes = 0;
 }
@@ -234,5 +234,5 @@ void scan_begin(struct etcd_call *call, struct scan *scan)
     if (scan->other_bytes > KEPT_BYTES_MAX) {
         defer(call, scan);
     }
-    ask_page(call, scan, view_of(NULL, 0));
+    ask_page(call, scan, view_of(nullptr, 0));
 }

@@ -115,7 +115,7 @@ static void advance(struct etcd_call *call, void *context)
     } else if (state == EXPORT_THREAD_UNREADABLE &&
                transfer->attempt_count < ATTEMPTS_MAX) {
         close_feed(call);
-        begin(call, NULL);
+        begin(call, nullptr);
     } else if (state == EXPORT_THREAD_UNREADABLE || state == EXPORT_THREAD_FAILED) {
         call_fail(call, ETCD_INTERNAL, "consens: %s",
                   export_thread_error(transfer->export_thread));
@@ -145,8 +145,8 @@ static void refuse(struct etcd_call *call, const struct response *response)
                   "consens: this node has no quorum, so its snapshot could lack "
                   "acknowledged writes. Use another node, or `consens "
                   "snapshot save --local`%s",
-                  call->method->grpc_path != NULL ? " and `consens snapshot convert`"
-                                                  : "");
+                  call->method->grpc_path != nullptr ? " and `consens snapshot convert`"
+                                                     : "");
     } else if (status == CS_DISK_FULL || status == CS_STARTING ||
                status == CS_TIMED_OUT) {
         call_fail(call,
@@ -200,7 +200,7 @@ static void begin(struct etcd_call *call, const ProtobufCMessage *request)
     transfer->attempt_count++;
     transfer->give_up_ms = clock_now_ms() + CREATE_MS_MAX;
     transfer->export_thread = export_thread_new();
-    if (transfer->export_thread == NULL) {
+    if (transfer->export_thread == nullptr) {
         refuse_busy(call);
     }
     (void)call_ask(call, &backup, take_snapshot, transfer);
@@ -243,10 +243,10 @@ static void pass_part(struct etcd_call *call, const struct response *response)
                                       .snapshot_slot = response->snapshot_slot,
                                       .offset = download->next.offset + part.bytes};
     struct cs_buffer *out = call_extend(call);
-    if (out != NULL) {
+    if (out != nullptr) {
         buffer_append(out, part.data, part.bytes);
     }
-    if (out == NULL || download->next.offset == response->snapshot_bytes) {
+    if (out == nullptr || download->next.offset == response->snapshot_bytes) {
         call_end(call, FAILURE_NONE);
     }
 }

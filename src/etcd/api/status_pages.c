@@ -11,7 +11,7 @@
 static void read_password(struct etcd_call *call, const struct etcd_caller *caller)
 {
     struct credential *given = call->state;
-    struct cs_buffer decoded = {0};
+    struct cs_buffer decoded = {};
     const struct basic_credentials basic = password_read_basic(caller->token, &decoded);
     if (basic.is_valid) {
         given->bytes = (uint8_t)password_pack(basic.name, basic.password, given->data);
@@ -23,8 +23,8 @@ static void
 take_page(struct etcd_call *call, void *context, const struct response *response)
 {
     (void)context;
-    struct cs_buffer *out = call_check(call, response) ? call_extend(call) : NULL;
-    if (out != NULL) {
+    struct cs_buffer *out = call_check(call, response) ? call_extend(call) : nullptr;
+    if (out != nullptr) {
         buffer_append(out, response->result.value.data, response->result.value.bytes);
     }
     call_end(call, FAILURE_NONE);
@@ -42,7 +42,7 @@ static void ask_page(struct etcd_call *call, const ProtobufCMessage *message)
     }
     struct request request = {
         .command.op.number = call->method == &etcd_status_page ? OP_STATUS : OP_MEMBERS};
-    (void)call_ask_now(call, &request, take_page, NULL);
+    (void)call_ask_now(call, &request, take_page, nullptr);
 }
 
 static const struct etcd_handler HANDLER = {.state_bytes = sizeof(struct credential),
@@ -62,7 +62,7 @@ static void ask_callers(struct etcd_call *call, const ProtobufCMessage *message)
         request.command.op =
             (struct operation){.number = OP_BRAKE, .value = view_of(body.data, body.len)};
     }
-    (void)call_ask_now(call, &request, take_page, NULL);
+    (void)call_ask_now(call, &request, take_page, nullptr);
 }
 
 static const struct etcd_handler CALLERS_HANDLER = {.receive = ask_callers};

@@ -84,7 +84,7 @@ static struct watch *find(struct stream *stream, int64_t id)
 static void finish_request(struct etcd_call *call)
 {
     struct stream *stream = call->state;
-    stream->awaited = NULL;
+    stream->awaited = nullptr;
     call->is_busy = false;
 }
 
@@ -124,10 +124,10 @@ static void send_batch(struct etcd_call *call)
 {
     struct stream *stream = call->state;
     struct watch *watch = stream->batching;
-    if (watch == NULL) {
+    if (watch == nullptr) {
         return;
     }
-    stream->batching = NULL;
+    stream->batching = nullptr;
     stream->held_bytes -= watch->events.items.bytes;
     uint64_t revision = watch_events_send(&watch->events, call, watch->id, false);
     if (revision != 0 && watch->notifies) {
@@ -148,11 +148,11 @@ respond(struct etcd_call *call, int64_t id, uint64_t revision, Pb__WatchResponse
     header.revision = (int64_t)revision;
     reply.header = &header;
     reply.watch_id = id;
-    if (stream->fragmenting == NULL) {
+    if (stream->fragmenting == nullptr) {
         call_send(call, &reply.base);
         return;
     }
-    const char *reason = reply.cancel_reason != NULL ? reply.cancel_reason : "";
+    const char *reason = reply.cancel_reason != nullptr ? reply.cancel_reason : "";
     const struct waiting waiting = {reply, header, strlen(reason) + 1};
     buffer_append(&stream->waiting, &waiting, sizeof waiting);
     buffer_append(&stream->waiting, reason, waiting.reason_bytes);
@@ -165,7 +165,7 @@ static void end_fragments(struct etcd_call *call)
 {
     struct stream *stream = call->state;
     struct waiting waiting;
-    stream->fragmenting = NULL;
+    stream->fragmenting = nullptr;
     for (size_t at = 0; at < stream->waiting.bytes;
          at += sizeof waiting + waiting.reason_bytes) {
         memcpy(&waiting, stream->waiting.data + at, sizeof waiting);
@@ -228,7 +228,7 @@ static void confirm(struct etcd_call *call, struct watch *watch)
 {
     struct stream *stream = call->state;
     if (watch->id == 0) {
-        while (find(stream, stream->next_id) != NULL) {
+        while (find(stream, stream->next_id) != nullptr) {
             stream->next_id++;
         }
         watch->id = stream->next_id++;
@@ -303,9 +303,9 @@ static void maybe_notify(struct etcd_call *call, struct watch *watch, uint64_t r
 static const char *find_denial(const struct etcd_call *call,
                                const struct response *response)
 {
-    struct error storage = {0};
+    struct error storage = {};
     return response->result.status == CS_OK
-               ? NULL
+               ? nullptr
                : call_cancel_reason(call, call_failure_of(call, response, &storage));
 }
 
@@ -321,7 +321,7 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
     Pb__WatchResponse reply = watch_response_empty();
     reply.canceled = true;
     if (stream->fragmenting == watch) { // its end precedes the waiting responses (N6)
-        stream->fragmenting = NULL;
+        stream->fragmenting = nullptr;
     }
     if (status == CS_OK) {
         respond(call, watch->id, (uint64_t)call->header.revision, reply);
@@ -330,14 +330,14 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
             confirm(call, watch);
         }
         reply.compact_revision = (int64_t)response->oldest_revision;
-        respond(call, watch->id, 0, reply);           // etcd sends no revision with it
-    } else if (denial != NULL && watch->is_created) { // its account has lost the right
+        respond(call, watch->id, 0, reply);              // etcd sends no revision with it
+    } else if (denial != nullptr && watch->is_created) { // its account has lost the right
         reply.cancel_reason = (char *)message_bytes(view_of_text(denial)).data;
         respond(call, watch->id, (uint64_t)call->header.revision, reply);
-    } else if (denial != NULL) {
+    } else if (denial != nullptr) {
         send_refusal(call, denial);
     } else if (status == CS_OVERLOADED && !watch->is_created) {
-        struct error reason = {0};
+        struct error reason = {};
         (void)error_set(&reason,
                         "rpc error: code = ResourceExhausted desc = etcdserver: too many "
                         "requests: %.*s",
@@ -346,7 +346,7 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
     } else {
         end_stream(call, response);
     }
-    if (stream->fragmenting == NULL) {
+    if (stream->fragmenting == nullptr) {
         end_fragments(call);
     }
     forget(call, watch);
@@ -384,10 +384,10 @@ static const char *find_refusal(struct stream *stream, const Pb__WatchCreate *cr
     if (is_empty_range(create)) {
         return "mvcc: watcher range is empty";
     }
-    if (create->watch_id != 0 && find(stream, create->watch_id) != NULL) {
+    if (create->watch_id != 0 && find(stream, create->watch_id) != nullptr) {
         return "mvcc: duplicate watch ID provided on the WatchStream";
     }
-    return NULL;
+    return nullptr;
 }
 
 static void
@@ -422,12 +422,12 @@ static void create_watch(struct etcd_call *call, const Pb__WatchCreate *create)
     struct stream *stream = call->state;
     call->is_busy = true;
     stream->refusal = find_refusal(stream, create);
-    if (stream->refusal != NULL) {
+    if (stream->refusal != nullptr) {
         struct request request = {.command.op.number = OP_CLUSTER}; // for the header
-        (void)call_ask(call, &request, finish_refusal, NULL);
+        (void)call_ask(call, &request, finish_refusal, nullptr);
         return;
     }
-    struct arena arena = {0};
+    struct arena arena = {};
     struct key_range range = keys_range_of(create->key, create->range_end, &arena);
     bool has_start = create->start_revision > 0;
     struct request request = {
@@ -449,7 +449,7 @@ static void cancel_watch(struct etcd_call *call, int64_t id)
 {
     struct stream *stream = call->state;
     stream->awaited = find(stream, id);
-    if (stream->awaited != NULL) {
+    if (stream->awaited != nullptr) {
         call->is_busy = true;
         call_cancel(call, stream->awaited->ticket);
     }
@@ -464,7 +464,7 @@ finish_progress(struct etcd_call *call, void *context, const struct response *re
     if (status == CS_OK) {
         send_progress(call, NO_WATCH_ID, response->revision);
     } else if (status != CS_TIMED_OUT && status != CS_FUTURE_REVISION &&
-               status != CS_OVERLOADED && find_denial(call, response) == NULL) {
+               status != CS_OVERLOADED && find_denial(call, response) == nullptr) {
         end_stream(call, response);
     }
     finish_request(call);
@@ -474,7 +474,7 @@ static void receive(struct etcd_call *call, const ProtobufCMessage *message)
 {
     const Pb__WatchRequest *request = (const Pb__WatchRequest *)message;
     CHECK(!call->is_busy);
-    if (call->sink->refusal != NULL) {
+    if (call->sink->refusal != nullptr) {
         if (request->kind_case == PB__WATCH_REQUEST__KIND_CREATE_REQUEST) {
             send_refusal(call, call->sink->refusal);
         }
@@ -487,7 +487,7 @@ static void receive(struct etcd_call *call, const ProtobufCMessage *message)
     } else if (request->kind_case == PB__WATCH_REQUEST__KIND_PROGRESS_REQUEST) {
         struct request progress = {.command.op.number = OP_PROGRESS};
         call->is_busy = true;
-        (void)call_ask(call, &progress, finish_progress, NULL);
+        (void)call_ask(call, &progress, finish_progress, nullptr);
     }
 }
 
@@ -514,10 +514,10 @@ static void end_input(struct etcd_call *call)
 static void close_stream(struct etcd_call *call)
 {
     struct stream *stream = call->state;
-    if (stream->awaited != NULL && !stream->awaited->is_created) {
+    if (stream->awaited != nullptr && !stream->awaited->is_created) {
         forget(call, stream->awaited);
     }
-    for (struct watch *watch = RB_MIN(watch_tree, &stream->watches); watch != NULL;) {
+    for (struct watch *watch = RB_MIN(watch_tree, &stream->watches); watch != nullptr;) {
         struct watch *next = RB_NEXT(watch_tree, &stream->watches, watch);
         forget(call, watch);
         watch = next;

@@ -101,7 +101,7 @@ static Pb__Event *read_event(struct reader *reader, struct arena *arena)
             return &event->message;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /*
@@ -119,7 +119,7 @@ static bool read_events(struct reader *reader,
     reply->events = (Pb__Event **)arena_alloc(arena, count_max * sizeof(Pb__Event *));
     reply->n_events = 0;
     struct reader next = *reader;
-    for (Pb__Event *event = NULL; (event = read_event(&next, arena)) != NULL;
+    for (Pb__Event *event = nullptr; (event = read_event(&next, arena)) != nullptr;
          *reader = next) {
         bytes += splits ? FRAMING_BYTES + pb__event__get_packed_size(event) : 0;
         if (bytes > LIMIT_ETCD_REQUEST_BYTES && reply->n_events > 0) {
@@ -135,10 +135,10 @@ static void
 encode(struct reader *reader, enum chunked_pack_format format, struct cs_buffer *out)
 {
     Pb__WatchResponse reply = watch_response_empty();
-    struct arena arena = {0};
+    struct arena arena = {};
     (void)read_events(reader, false, &arena, &reply);
     if (reply.n_events > 0 && format == CHUNKED_PACK_JSON) {
-        json_put_message(&(struct json){.out = out}, NULL, &reply.base);
+        json_put_message(&(struct json){.out = out}, nullptr, &reply.base);
     } else if (reply.n_events > 0) {
         message_pack(out, &reply.base);
     }
@@ -154,8 +154,8 @@ send_shared(struct reader *reader, struct etcd_call *call, const Pb__WatchRespon
                              events->omits_puts, events->omits_deletes};
     const struct memo_key key = {view_of(form, sizeof form), reader->rest};
     struct cs_view encoded = memo_find(call_memo(call), &key);
-    struct cs_buffer own = {0};
-    if (encoded.data == NULL) {
+    struct cs_buffer own = {};
+    if (encoded.data == nullptr) {
         encode(reader, call->sink->format, &own);
         encoded = view_of_buffer(&own);
         memo_add(call_memo(call), &key, encoded);
@@ -163,7 +163,7 @@ send_shared(struct reader *reader, struct etcd_call *call, const Pb__WatchRespon
     if (encoded.bytes > 0) {
         call->sink->tail = encoded;
         call_send(call, &reply->base);
-        call->sink->tail = view_of(NULL, 0);
+        call->sink->tail = view_of(nullptr, 0);
     }
     buffer_fini(&own);
     return encoded.bytes > 0;
@@ -188,7 +188,7 @@ uint64_t watch_events_send(struct watch_events *events,
         !has_more && !events->is_fragmented && events->items.bytes <= SHARED_BYTES_MAX;
     bool sends = is_shared && send_shared(&reader, call, &reply);
     for (bool is_due = !is_shared; is_due;) {
-        struct arena arena = {0};
+        struct arena arena = {};
         is_due = read_events(&reader, splits, &arena, &reply);
         reply.fragment = is_due || has_more;
         // The last fragment needs an event (N6), and the filters may leave none of the next parts.
@@ -199,7 +199,7 @@ uint64_t watch_events_send(struct watch_events *events,
         }
         arena_fini(&arena);
     }
-    struct cs_buffer kept = {0};
+    struct cs_buffer kept = {};
     if (has_more && reader.item.bytes > 0) {
         buffer_append(&kept, reader.item.data, reader.item.bytes);
     }

@@ -30,7 +30,7 @@ static Pb__KeyValue *take_pair(struct cs_view *items, struct arena *arena)
 {
     struct response_item item;
     if (items->bytes == 0 || !response_item_take(items, &item)) {
-        return NULL;
+        return nullptr;
     }
     Pb__KeyValue *pair = arena_reserve(arena, sizeof *pair);
     *pair = keys_pair_of_item(&item);

@@ -35,10 +35,10 @@ static uint8_t *add_row(struct auth_bucket *bucket,
     if (view_compare(last, name) >= 0 || name.bytes > LIMIT_ACCOUNT_NAME_BYTES ||
         bucket->rows.bytes > LIMIT_ACCOUNTS_BYTES) {
         (void)backup_reader_refuse(backup);
-        return NULL;
+        return nullptr;
     }
     if (!backup_reader_hold(backup, 2 * bytes)) { // the buffer doubles
-        return NULL;
+        return nullptr;
     }
     bucket->last = bucket->rows.bytes;
     uint8_t *row = buffer_extend(&bucket->rows, bytes);
@@ -53,13 +53,13 @@ note_role(struct auth_rows *auth, struct backup_reader *backup, struct cs_view f
 {
     struct permission *list = alloc_bytes(LIMIT_ROLE_PERMISSIONS * sizeof *list);
     struct role role;
-    uint8_t *value = NULL;
+    uint8_t *value = nullptr;
     if (role_record_take(fields, list, &role) || backup_reader_refuse(backup)) {
-        value = add_row(&auth->roles, backup, role.name, etcd_pack_role(&role, NULL));
+        value = add_row(&auth->roles, backup, role.name, etcd_pack_role(&role, nullptr));
         (void)etcd_pack_role(&role, value);
     }
     free(list);
-    return value != NULL;
+    return value != nullptr;
 }
 
 static bool
@@ -71,9 +71,9 @@ note_account(struct auth_rows *auth, struct backup_reader *backup, struct cs_vie
         return backup_reader_refuse(backup);
     }
     uint8_t *value =
-        add_row(&auth->users, backup, account.name, etcd_pack_user(&account, NULL));
+        add_row(&auth->users, backup, account.name, etcd_pack_user(&account, nullptr));
     (void)etcd_pack_user(&account, value);
-    return value != NULL;
+    return value != nullptr;
 }
 
 bool auth_rows_note(struct auth_rows *auth,
@@ -97,7 +97,7 @@ void auth_rows_fini(struct auth_rows *auth)
 {
     buffer_fini(&auth->roles.rows);
     buffer_fini(&auth->users.rows);
-    *auth = (struct auth_rows){0};
+    *auth = (struct auth_rows){};
 }
 
 uint64_t auth_rows_build_status(const struct auth_rows *auth, struct builder *builder)

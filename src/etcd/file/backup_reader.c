@@ -33,8 +33,8 @@ bool backup_reader_open(struct backup_reader *backup)
 
 void backup_reader_close(struct backup_reader *backup)
 {
-    for (uint64_t i = 0; backup->repaired != NULL && i < backup->reader->head.chunk_count;
-         i++) {
+    for (uint64_t i = 0;
+         backup->repaired != nullptr && i < backup->reader->head.chunk_count; i++) {
         buffer_fini(&backup->repaired[i]);
     }
     free(backup->repaired);
@@ -65,9 +65,9 @@ bool backup_reader_refuse(const struct backup_reader *backup)
 /* Returns a chunk's verified records; nothing after a failure, or if the export was cancelled. */
 static struct cs_view read_chunk(struct backup_reader *backup, uint64_t chunk)
 {
-    if (backup->is_cancelled != NULL && atomic_load(backup->is_cancelled)) {
+    if (backup->is_cancelled != nullptr && atomic_load(backup->is_cancelled)) {
         (void)error_set(backup->error, "the snapshot was cancelled");
-        return view_of(NULL, 0);
+        return view_of(nullptr, 0);
     }
     struct cs_view records = snapshot_reader_chunk(backup->reader, chunk);
     if (records.bytes == 0) {
@@ -85,7 +85,7 @@ bool backup_reader_scan(struct backup_reader *backup,
         if (all.bytes == 0) {
             return false;
         }
-        if (backup->progress != NULL) {
+        if (backup->progress != nullptr) {
             progress_bar_show(backup->progress, "reading",
                               backup->reader->pieces[snapshot_piece_of(chunk)].offset,
                               backup->reader->head.file_bytes);
@@ -115,7 +115,7 @@ uint32_t backup_reader_checksum(struct cs_view bytes)
 /* A repair reads 64 chunks, so its result is kept for the other records. NULL: it failed. */
 static const uint8_t *find_repaired(struct backup_reader *backup, uint64_t chunk)
 {
-    if (backup->repaired == NULL) {
+    if (backup->repaired == nullptr) {
         backup->repaired =
             alloc_zeroed(backup->reader->head.chunk_count, sizeof *backup->repaired);
     }
@@ -123,7 +123,7 @@ static const uint8_t *find_repaired(struct backup_reader *backup, uint64_t chunk
     if (copy->bytes == 0) {
         struct cs_view records = read_chunk(backup, chunk);
         if (records.bytes == 0 || !backup_reader_hold(backup, records.bytes)) {
-            return NULL;
+            return nullptr;
         }
         buffer_append(copy, records.data, records.bytes);
     }
@@ -146,7 +146,7 @@ bool backup_reader_fetch(struct backup_reader *backup,
     record->bytes.data = data;
     if (got != (int64_t)bytes || backup_reader_checksum(record->bytes) != checksum) {
         const uint8_t *repaired = find_repaired(backup, chunk);
-        if (repaired == NULL) {
+        if (repaired == nullptr) {
             return false;
         }
         record->bytes.data = repaired + offset;

@@ -218,11 +218,11 @@ static bool enter_bucket(struct bolt_cursor *cursor, struct bolt_row row, uint64
 bool bolt_cursor_open(struct bolt_cursor *cursor, struct bolt *bolt, const char *bucket)
 {
     *cursor = (struct bolt_cursor){.bolt = bolt};
-    if (bolt->has_failed || bucket == NULL) {
+    if (bolt->has_failed || bucket == nullptr) {
         return !bolt->has_failed && descend(cursor, bolt->root);
     }
     struct bolt_cursor list = {.bolt = bolt};
-    struct bolt_row row = {0};
+    struct bolt_row row = {};
     bool is_open = descend(&list, bolt->root) && find_row(&list, bucket, &row) &&
                    enter_bucket(cursor, row, list.levels[list.depth - 1].page);
     bolt_cursor_close(&list);
@@ -244,7 +244,7 @@ bool bolt_get(struct bolt *bolt,
               struct cs_buffer *out_value)
 {
     struct bolt_cursor cursor;
-    struct bolt_row row = {0};
+    struct bolt_row row = {};
     bool is_found =
         bolt_cursor_open(&cursor, bolt, bucket) && find_row(&cursor, key, &row);
     out_value->bytes = 0;

@@ -43,7 +43,7 @@ static size_t count_elements(const struct builder *builder, size_t level)
 /* Without `write`, the run only counts the pages. */
 static void write_bytes(struct builder *builder, struct cs_view bytes)
 {
-    if (builder->write != NULL && !builder->has_failed && bytes.bytes > 0) {
+    if (builder->write != nullptr && !builder->has_failed && bytes.bytes > 0) {
         builder->has_failed = !builder->write(builder->context, bytes);
     }
 }
@@ -101,7 +101,7 @@ static uint64_t write_branch(struct builder *builder, size_t level, size_t count
         store_u64(builder->head.data + at + 8, elements[i].number);
         buffer_append(&builder->head, elements[i].key, elements[i].key_bytes);
     }
-    return end_page(builder, view_of(NULL, 0));
+    return end_page(builder, view_of(nullptr, 0));
 }
 
 /* ---- trees ---- */
@@ -187,10 +187,10 @@ void builder_begin(struct builder *builder,
         store_u64(page + BOLT_AT_PAGE_COUNT, page_count);
         store_u64(page + BOLT_AT_TRANSACTION, transaction);
         store_u64(page + BOLT_AT_CHECKSUM, bolt_meta_checksum(page));
-        (void)end_page(builder, view_of(NULL, 0));
+        (void)end_page(builder, view_of(nullptr, 0));
     }
     (void)begin_page(builder, BOLT_FREE_LIST, 0);
-    (void)end_page(builder, view_of(NULL, 0));
+    (void)end_page(builder, view_of(nullptr, 0));
 }
 
 /* Writes the root, which lists the buckets. The meta pages have named it as the last page. */

@@ -48,7 +48,7 @@ static int is_snap(const struct dirent *entry)
 
 static struct listing list(const char *path, int (*filter)(const struct dirent *))
 {
-    struct listing listing = {0};
+    struct listing listing = {};
     listing.count = scandir(path, &listing.names, filter, alphasort);
     return listing;
 }
@@ -64,7 +64,7 @@ static void listing_fini(struct listing *listing)
 /* The number that begins a file's name: a segment's sequence number, or a snapshot's index. */
 static uint64_t number_at(const struct listing *listing, int position)
 {
-    return strtoull(listing->names[position]->d_name, NULL, 16);
+    return strtoull(listing->names[position]->d_name, nullptr, 16);
 }
 
 bool etcd_directory_has_segments(const char *wal_path)
@@ -78,7 +78,7 @@ bool etcd_directory_has_segments(const char *wal_path)
 
 static uint64_t add_file(uint64_t sum, const char *path)
 {
-    struct stat status = {0};
+    struct stat status = {};
     (void)stat(path, &status);
     const uint64_t words[] = {sum, status.st_ino, (uint64_t)status.st_size,
                               (uint64_t)status.st_mtim.tv_sec,
@@ -147,7 +147,7 @@ static enum etcd_opening open_database(struct etcd_directory *directory,
         return (errno == EWOULDBLOCK ? fail_in_use : fail_to_read)(path, out_error);
     }
     directory->fingerprint = take_fingerprint(directory);
-    struct cs_buffer index = {0};
+    struct cs_buffer index = {};
     if (bolt_open(bolt, bolt->descriptor, (uint64_t)status.st_size) &&
         bolt_get(bolt, "meta", "consistent_index", &index) && index.bytes == 8) {
         directory->log.applied_index = load_big_u64(index.data);
@@ -179,7 +179,7 @@ static enum etcd_opening scan_segment(struct raft_log *log,
     struct stat status;
     enum etcd_opening result = ETCD_OPENED;
     FILE *file = fopen(path, "re");
-    if (file == NULL || fstat(fileno(file), &status) != 0) {
+    if (file == nullptr || fstat(fileno(file), &status) != 0) {
         result = fail_to_read(path, out_error);
     } else if (is_locked(fileno(file))) {
         result = fail_in_use(path, out_error);
@@ -189,7 +189,7 @@ static enum etcd_opening scan_segment(struct raft_log *log,
                         log->why.text);
         result = ETCD_INCOMPLETE;
     }
-    if (file != NULL) {
+    if (file != nullptr) {
         (void)fclose(file);
     }
     return result;
@@ -291,8 +291,8 @@ static enum etcd_opening load_snap(const struct etcd_directory *directory,
 static enum etcd_opening read_members(struct etcd_directory *etcd,
                                       struct error *out_error)
 {
-    struct cs_buffer content = {0};
-    struct etcd_snap snap = {0};
+    struct cs_buffer content = {};
+    struct etcd_snap snap = {};
     struct error why;
     enum etcd_opening result = load_snap(etcd, &content, &snap, out_error);
     if (result == ETCD_OPENED &&

@@ -206,7 +206,7 @@ static void *run(void *context)
     leave(exporter);
     OPENSSL_thread_stop(); // the process may exit before this thread does
     count_threads(-1);
-    return NULL;
+    return nullptr;
 }
 
 /* ---- the owner ---- */
@@ -215,7 +215,7 @@ struct export_thread *export_thread_new(void)
 {
     struct share place;
     if (!limit_take(&(struct limit_claim){.resource = RESOURCE_BACKUPS}, &place)) {
-        return NULL;
+        return nullptr;
     }
     struct export_thread *exporter = alloc_zeroed(1, sizeof *exporter);
     pthread_condattr_t attributes;
@@ -223,7 +223,7 @@ struct export_thread *export_thread_new(void)
     CHECK(pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0);
     CHECK(pthread_cond_init(&exporter->was_taken, &attributes) == 0);
     (void)pthread_condattr_destroy(&attributes);
-    CHECK(pthread_mutex_init(&exporter->lock, NULL) == 0);
+    CHECK(pthread_mutex_init(&exporter->lock, nullptr) == 0);
     exporter->output.write = write_bytes;
     exporter->output.is_cancelled = &exporter->is_cancelled;
     exporter->signal = -1;
@@ -235,8 +235,8 @@ struct export_thread *export_thread_new(void)
 void export_thread_destroy(struct export_thread **exporter_slot)
 {
     struct export_thread *exporter = *exporter_slot;
-    *exporter_slot = NULL;
-    if (exporter == NULL) {
+    *exporter_slot = nullptr;
+    if (exporter == nullptr) {
         return;
     }
     if (exporter->signal < 0) {
@@ -272,7 +272,7 @@ int export_thread_start(struct export_thread *exporter,
     }
     exporter->user_count = 2;
     count_threads(1);
-    if (pthread_create(&thread, NULL, run, exporter) == 0) {
+    if (pthread_create(&thread, nullptr, run, exporter) == 0) {
         (void)pthread_detach(thread);
     } else {
         count_threads(-1);

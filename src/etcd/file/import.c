@@ -53,7 +53,7 @@ static void require_keys(struct bolt *bolt)
 /* Refuses a storage version whose layout may differ. Older files state none. */
 static void read_version(struct import *import)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     char *version = import->survey->storage_version;
     if (bolt_get(import->bolt, "meta", "storageVersion", &value) && value.bytes > 0) {
         size_t bytes =
@@ -74,7 +74,7 @@ static void read_version(struct import *import)
 /* Returns the revision of a compaction mark, or 0 if it is absent. */
 static uint64_t read_mark(struct bolt *bolt, const char *name)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     uint64_t mark = 0;
     if (bolt_get(bolt, "meta", name, &value) &&
         !etcd_unpack_revision(view_of_buffer(&value), &mark)) {
@@ -139,7 +139,7 @@ import_user(struct import *import, const struct bolt_row *row, struct cs_buffer 
     note_name(import, MISFIT_USER, account.name, kv_import_account(import->kv, &account));
     const struct account *stored = kv_account_by_name(import->kv, account.name);
     import->survey->missing_roles +=
-        stored != NULL ? account.role_count - stored->role_count : 0;
+        stored != nullptr ? account.role_count - stored->role_count : 0;
     return true;
 }
 
@@ -151,7 +151,7 @@ static void import_names(struct import *import,
 {
     struct bolt_cursor cursor;
     struct bolt_row row;
-    struct cs_buffer list = {0};
+    struct cs_buffer list = {};
     (void)bolt_cursor_open(&cursor, import->bolt, bucket);
     while (bolt_cursor_next(&cursor, &row)) {
         if (!import_row(import, &row, &list)) {
@@ -169,7 +169,7 @@ static void import_names(struct import *import,
 static void import_auth(struct import *import)
 {
     struct bolt *bolt = import->bolt;
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     uint64_t revision = 0;
     import_names(import, "authRoles", import_role);
     import_names(import, "authUsers", import_user);

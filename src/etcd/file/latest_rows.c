@@ -123,7 +123,7 @@ static void mark_share(struct latest_rows *latest,
                        uint64_t share,
                        uint64_t share_count)
 {
-    struct table table = {0};
+    struct table table = {};
     while (next_change(pass, latest->row_count)) {
         struct cs_view key = pass->change.item.key;
         if (key.bytes == 0) {
@@ -149,7 +149,7 @@ bool latest_rows_find(struct latest_rows *latest,
                       uint64_t deletions_per_pass,
                       struct progress_bar *progress)
 {
-    *latest = (struct latest_rows){0};
+    *latest = (struct latest_rows){};
     uint64_t share_count = count_rows(latest, bolt, progress) / deletions_per_pass + 1;
     latest->bits = alloc_zeroed(latest->row_count / 8 + 1, 1);
     for (uint64_t share = 0; share < share_count && !bolt->has_failed; share++) {
@@ -163,7 +163,7 @@ bool latest_rows_find(struct latest_rows *latest,
 void latest_rows_fini(struct latest_rows *latest)
 {
     free(latest->bits);
-    latest->bits = NULL;
+    latest->bits = nullptr;
 }
 
 void latest_rows_walk(const struct latest_rows *latest,

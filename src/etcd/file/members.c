@@ -35,7 +35,7 @@ struct etcd_snap etcd_members_unpack_snap(struct cs_view file)
     struct cs_view snapshot = message_get(file, SNAPSHOT).bytes;
     struct cs_view metadata = message_get(snapshot, METADATA).bytes;
     if (raft_log_crc(0, snapshot) != message_get(file, CRC).value) {
-        return (struct etcd_snap){0};
+        return (struct etcd_snap){};
     }
     return (struct etcd_snap){message_get(metadata, INDEX).value,
                               message_get(metadata, MEMBERS).bytes,
@@ -49,7 +49,7 @@ struct etcd_member *etcd_members_find(struct etcd_members *members, uint64_t id)
             return &members->items[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* ---- one member ---- */
@@ -67,7 +67,7 @@ static json_t *load_json(struct cs_view text)
 {
     size_t flags = JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_DISABLE_EOF_CHECK;
     size_t bytes = text.bytes < JSON_BYTES_MAX ? text.bytes : JSON_BYTES_MAX;
-    return json_loadb((const char *)text.data, bytes, flags, NULL);
+    return json_loadb((const char *)text.data, bytes, flags, nullptr);
 }
 
 static struct cs_view text_of(const json_t *value)
@@ -123,7 +123,7 @@ static struct change unpack_change(struct reading *reading, struct cs_view data)
     } else if (path.bytes > 0) {
         char text[ETCD_MEMBER_TEXT_BYTES] = "";
         append(reading, text, path);
-        change.member.id = strtoull(text + strlen(RAFT_V2_MEMBERS), NULL, 16);
+        change.member.id = strtoull(text + strlen(RAFT_V2_MEMBERS), nullptr, 16);
         unpack_json(reading, message_get(data, RAFT_REQUEST_V2_VALUE).bytes, &change);
     } else {
         change.kind = message_get(data, KIND).value;
@@ -140,12 +140,12 @@ static struct change unpack_change(struct reading *reading, struct cs_view data)
 static bool read_row(struct reading *reading, struct etcd_member *member)
 {
     char key[sizeof "0123456789abcdef"];
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     (void)snprintf(key, sizeof key, "%llx", (unsigned long long)member->id);
     bool has_row = bolt_get(reading->bolt, "members", key, &value);
     // In a directory that was only restored, a row may be that of a former member with this id.
     if (has_row && reading->log->has_run) {
-        struct change row = {0};
+        struct change row = {};
         unpack_json(reading, view_of_buffer(&value), &row);
         merge(&row.member, member);
         merge(member, &row.member);
@@ -158,8 +158,8 @@ static bool read_row(struct reading *reading, struct etcd_member *member)
 static struct cs_view skip_past(struct cs_view view, const char *text)
 {
     const uint8_t *at =
-        view.bytes > 0 ? memmem(view.data, view.bytes, text, strlen(text)) : NULL;
-    size_t skipped = at != NULL ? (size_t)(at - view.data) + strlen(text) : view.bytes;
+        view.bytes > 0 ? memmem(view.data, view.bytes, text, strlen(text)) : nullptr;
+    size_t skipped = at != nullptr ? (size_t)(at - view.data) + strlen(text) : view.bytes;
     return skipped > 0 ? view_of(view.data + skipped, view.bytes - skipped) : view;
 }
 
@@ -177,7 +177,7 @@ static void read_stored(struct reading *reading,
                    (unsigned long long)member->id, leaf);
     struct cs_view rest = skip_past(skip_past(store, path), "\"Value\":");
     if (rest.bytes > 0) {
-        struct change stored = {0};
+        struct change stored = {};
         json_t *value = load_json(rest);
         unpack_json(reading, text_of(value), &stored);
         merge(member, &stored.member);
@@ -192,7 +192,7 @@ static void add(struct reading *reading, const struct etcd_member *member)
     struct etcd_members *members = reading->members;
     if (members->count == ETCD_MEMBERS_MAX || member->id == 0) {
         reading->has_failed = true;
-    } else if (etcd_members_find(members, member->id) == NULL) {
+    } else if (etcd_members_find(members, member->id) == nullptr) {
         members->items[members->count++] = *member;
     }
 }
@@ -223,7 +223,7 @@ static bool share_url(const char *left, const char *right)
     for (size_t bytes = 0; *right != '\0'; right += bytes + (right[bytes] == ',')) {
         bytes = strcspn(right, ",");
         (void)snprintf(one, sizeof one, ",%.*s,", (int)bytes, right);
-        if (strstr(all, one) != NULL) {
+        if (strstr(all, one) != nullptr) {
             return true;
         }
     }
@@ -254,17 +254,17 @@ static void apply(struct reading *reading, struct change *change, uint64_t index
     struct etcd_member *known = etcd_members_find(members, change->member.id);
     if (index <= reading->log->snapshot.index || change->kind == CHANGE_UPDATE ||
         change->kind == CHANGE_ATTRIBUTES) {
-        if (known != NULL &&
+        if (known != nullptr &&
             (change->kind != CHANGE_UPDATE || !conflicts(members, &change->member))) {
             merge(known, &change->member);
         }
     } else if (change->kind == CHANGE_REMOVE) {
         reading->removed_id = change->member.id;
-        if (known != NULL) {
+        if (known != nullptr) {
             memmove(known, &members->items[--members->count], sizeof *known);
         }
     } else if (change->is_promotion) {
-        if (known != NULL) {
+        if (known != nullptr) {
             known->is_learner = false;
         }
     } else if (change->member.id != reading->removed_id &&
@@ -300,7 +300,7 @@ bool etcd_members_read(struct bolt *bolt,
 {
     struct reading reading = {.bolt = bolt, .log = log, .members = out_members};
     bool is_current = snap->index == log->snapshot.index;
-    *out_members = (struct etcd_members){0};
+    *out_members = (struct etcd_members){};
     // The WAL of etcd 3.4 only names the file that has a snapshot's members.
     if (!is_current && log->snapshot.members.bytes == 0) {
         return error_set(out_error, "the .snap file of index %llx is missing or damaged",

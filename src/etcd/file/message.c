@@ -34,7 +34,7 @@ bool message_is_valid(struct cs_view message)
 /* As protobuf demands, the last field with this number counts, and an absent one is zero. */
 struct message_field message_get(struct cs_view message, uint64_t number)
 {
-    struct message_field found = {0};
+    struct message_field found = {};
     struct message_field field;
     while (message_take(&message, &field)) {
         if (field.number == number) {

@@ -47,7 +47,8 @@ static bool is_at(const struct loading *loading, uint8_t kind)
 static bool load_records(struct loading *loading, struct cs_view records)
 {
     const char *refusal = kv_load_records(loading->load, records);
-    return refusal == NULL || bolt_fail(loading->bolt, "cannot be loaded: %s", refusal);
+    return refusal == nullptr ||
+           bolt_fail(loading->bolt, "cannot be loaded: %s", refusal);
 }
 
 static bool load_head(struct loading *loading, struct snapshot_head *out_head)
@@ -138,7 +139,7 @@ struct kv *native_bucket_load(struct bolt *bolt,
                               struct snapshot_head *out_head)
 {
     struct loading loading = {.bolt = bolt, .load = kv_load_begin()};
-    struct kv *kv = NULL;
+    struct kv *kv = nullptr;
     (void)bolt_cursor_open(&loading.cursor, bolt, NATIVE_BUCKET);
     if (load_head(&loading, out_head)) {
         while (is_at(&loading, NATIVE_BUCKET_RECORD) &&
@@ -151,7 +152,7 @@ struct kv *native_bucket_load(struct bolt *bolt,
     buffer_fini(&loading.record);
     const char *refusal =
         kv_load_end(&loading.load, &kv); // it compares the state's digest
-    if (refusal != NULL) {
+    if (refusal != nullptr) {
         (void)bolt_fail(bolt, "cannot be loaded: %s", refusal);
     }
     if (bolt->has_failed) {

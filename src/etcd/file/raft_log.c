@@ -224,7 +224,7 @@ struct segment {
 /* Leaves the bytes that the file has in segment->frame. False: the frame is not whole. */
 static bool read_frame(struct segment *segment)
 {
-    uint8_t length[LENGTH_BYTES] = {0};
+    uint8_t length[LENGTH_BYTES] = {};
     size_t got = fread(length, 1, sizeof length, segment->file);
     uint64_t bytes = load_u64(length) & UINT64_MAX >> 8;
     uint64_t padded = (bytes + 7) / 8 * 8;

@@ -46,7 +46,7 @@ static bool unpack_fields(struct cs_view rest,
                           uint32_t text_fields,
                           struct fields *out)
 {
-    *out = (struct fields){0};
+    *out = (struct fields){};
     while (rest.bytes > 0) {
         if (take_field(&rest, field_count, text_fields, out) == 0) {
             return false;
@@ -134,7 +134,7 @@ bool etcd_unpack_role(const struct bolt_row *row,
                       struct cs_buffer *list,
                       struct role *out)
 {
-    struct fields fields = {0};
+    struct fields fields = {};
     list->bytes = 0;
     for (struct cs_view rest = row->value; rest.bytes > 0;) {
         uint64_t field = take_field(&rest, ROLE_PERMISSION, UINT32_MAX, &fields);
@@ -152,7 +152,7 @@ bool etcd_unpack_user(const struct bolt_row *row,
                       struct cs_buffer *list,
                       struct account *out)
 {
-    struct fields fields = {0};
+    struct fields fields = {};
     struct fields options;
     list->bytes = 0;
     for (struct cs_view rest = row->value; rest.bytes > 0;) {
@@ -187,7 +187,7 @@ void etcd_pack_revision(uint8_t *out, uint64_t revision, uint64_t number)
 
 static size_t put_varint(uint8_t *out, size_t at, uint64_t number)
 {
-    if (out != NULL) {
+    if (out != nullptr) {
         (void)varint_store(out + at, number);
     }
     return at + varint_bytes(number);
@@ -201,7 +201,7 @@ static size_t put_head(uint8_t *out, size_t at, uint64_t field, size_t bytes)
 static size_t put_text(uint8_t *out, size_t at, uint64_t field, struct cs_view text)
 {
     at = put_head(out, at, field, text.bytes);
-    if (out != NULL) {
+    if (out != nullptr) {
         memcpy(out + at, text.data, text.bytes);
     }
     return at + text.bytes;
@@ -223,7 +223,8 @@ static size_t put_fields(uint8_t *out, size_t at, const struct fields *fields)
 static size_t
 put_message(uint8_t *out, size_t at, uint64_t field, const struct fields *fields)
 {
-    return put_fields(out, put_head(out, at, field, put_fields(NULL, 0, fields)), fields);
+    return put_fields(out, put_head(out, at, field, put_fields(nullptr, 0, fields)),
+                      fields);
 }
 
 size_t etcd_pack_item(const struct kv_item *item, uint8_t *out)

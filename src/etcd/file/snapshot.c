@@ -30,7 +30,7 @@ static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct progress_bar *
     uint8_t stored[ETCD_HASH_BYTES];
     uint8_t *block = alloc_bytes(BLOCK_BYTES);
     EVP_MD_CTX *hash = EVP_MD_CTX_new();
-    CHECK(hash != NULL && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1);
+    CHECK(hash != nullptr && EVP_DigestInit_ex(hash, EVP_sha256(), nullptr) == 1);
     for (uint64_t at = 0; at < bytes; at += BLOCK_BYTES) {
         size_t count = bytes - at < BLOCK_BYTES ? bytes - at : BLOCK_BYTES;
         if (!bolt_read(bolt, at, block, count)) {
@@ -39,7 +39,7 @@ static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct progress_bar *
         CHECK(EVP_DigestUpdate(hash, block, count) == 1);
         progress_bar_show(progress, "verifying", at, bytes);
     }
-    CHECK(EVP_DigestFinal_ex(hash, computed, NULL) == 1);
+    CHECK(EVP_DigestFinal_ex(hash, computed, nullptr) == 1);
     EVP_MD_CTX_free(hash);
     free(block);
     return !bolt->has_failed && bolt_read(bolt, bytes, stored, sizeof stored) &&

@@ -54,7 +54,7 @@ static size_t put_pair(const struct backup_totals *backup_totals,
                        const struct backup_reader_record *record,
                        uint8_t *out)
 {
-    struct kv_item item = {0};
+    struct kv_item item = {};
     struct kv_deletion deletion;
     if (backup_totals_take_deletion(&record->parsed, &deletion)) {
         item.key = deletion.key;
@@ -98,17 +98,17 @@ static size_t put_lease(const struct backup_totals *backup_totals,
 /* A key's TTL, deadline, author and owner, which etcd's rows cannot hold. */
 static size_t put_terms(const struct backup_reader_record *record, uint8_t *out)
 {
-    struct kv_item item = {0};
+    struct kv_item item = {};
     (void)kv_record_take_item(&record->parsed, &item);
     const bool has_author = item.author_number != 0;
     const size_t owner_at =
         NATIVE_BUCKET_TERMS_BYTES + (has_author ? NATIVE_BUCKET_AUTHOR_BYTES : 0);
-    if (out != NULL) {
+    if (out != nullptr) {
         store_u64(out, item.ttl_ms | (has_author ? NATIVE_BUCKET_HAS_AUTHOR : 0));
         store_u64(out + sizeof item.ttl_ms, item.deadline_ms);
         (void)store_view(out + owner_at, item.owner);
     }
-    if (out != NULL && has_author) {
+    if (out != nullptr && has_author) {
         store_u32(out + NATIVE_BUCKET_TERMS_BYTES, item.author_number);
     }
     return owner_at + item.owner.bytes;
@@ -117,17 +117,17 @@ static size_t put_terms(const struct backup_reader_record *record, uint8_t *out)
 /* Copies a native record, but omits the login key, with which a reader could log in as anybody. */
 static size_t put_record(const struct backup_reader_record *record, uint8_t *out)
 {
-    struct cs_buffer public = {0};
+    struct cs_buffer public = {};
     struct cs_view bytes = record->bytes;
     if (record->parsed.type == KV_RECORD_LATER &&
         kv_record_kind(record->parsed.fields) ==
             KV_LATER_AUTH) { // backup_totals_take() has checked it
         kv_record_put_mixed(
-            &public, KV_RECORD_LATER, NULL, 0,
+            &public, KV_RECORD_LATER, nullptr, 0,
             view_of(record->parsed.fields.data, AUTH_WORDS * sizeof(uint64_t)));
         bytes = view_of_buffer(&public);
     }
-    if (out != NULL) {
+    if (out != nullptr) {
         memcpy(out, bytes.data, bytes.bytes);
     }
     buffer_fini(&public);
@@ -162,7 +162,7 @@ bool sorter_put_value(const struct sorter *sorter, const struct row *row, uint8_
     if (!backup_reader_fetch(backup, row->checksum, &record)) {
         return false;
     }
-    if (put_value(sorter->backup_totals, row, &record, NULL) != row->value_bytes) {
+    if (put_value(sorter->backup_totals, row, &record, nullptr) != row->value_bytes) {
         return backup_reader_refuse(backup);
     }
     (void)put_value(sorter->backup_totals, row, &record, out);
@@ -255,7 +255,7 @@ static void offer(struct sorter *sorter,
         return;
     }
     row.checksum = backup_reader_checksum(record->bytes);
-    row.value_bytes = put_value(sorter->backup_totals, &row, record, NULL) & 0xffffff;
+    row.value_bytes = put_value(sorter->backup_totals, &row, record, nullptr) & 0xffffff;
     sorter->index[sorter->count++] = row;
     if (sorter->count == sorter->capacity) {
         lower_ceiling(sorter);

@@ -63,13 +63,13 @@ static void add_row(struct writer *writer, struct cs_view key, struct cs_view va
  */
 static uint64_t add_section(struct writer *writer, enum row_section section)
 {
-    struct row row = {0};
+    struct row row = {};
     while (is_well(writer) && sorter_next(&writer->sorter, section, &row)) {
         uint8_t key[ROW_KEY_BYTES_MAX];
         size_t key_bytes = sorter_put_key(&row, key);
         uint8_t *value =
             builder_add(&writer->builder, view_of(key, key_bytes), row.value_bytes);
-        if (writer->builder.write != NULL && is_well(writer)) {
+        if (writer->builder.write != nullptr && is_well(writer)) {
             writer->sorter.has_failed = !sorter_put_value(&writer->sorter, &row, value);
         }
     }
@@ -116,7 +116,7 @@ static void build(struct writer *writer)
 {
     struct builder *builder = &writer->builder;
     const struct auth_rows *auth = &writer->backup_totals.auth;
-    uint64_t roots[BUCKET_COUNT] = {0};
+    uint64_t roots[BUCKET_COUNT] = {};
     add_keys(writer);
     roots[KEY] = builder_end_bucket(builder);
     (void)add_section(writer, ROWS_OF_LEASES);
@@ -155,7 +155,7 @@ static bool write_file(struct writer *writer)
                      choose_index_bytes(output))) {
         return false;
     }
-    builder_begin(&writer->builder, 0, NULL, NULL);
+    builder_begin(&writer->builder, 0, nullptr, nullptr);
     build(writer);
     if (!is_well(writer) || !sorter_rewind(&writer->sorter)) {
         return false;
@@ -165,7 +165,7 @@ static bool write_file(struct writer *writer)
     output->has_auth = writer->backup_totals.auth.is_enabled;
     output->revision = writer->backup_totals.revision;
     output->bytes = page_count * BUILDER_PAGE_BYTES;
-    writer->backup.progress = NULL; // the caller shows the bytes written
+    writer->backup.progress = nullptr; // the caller shows the bytes written
     builder_begin(&writer->builder, page_count, write_bytes, writer);
     build(writer);
     CHECK(!is_well(writer) || writer->builder.page_count == page_count);
@@ -177,7 +177,8 @@ bool etcd_write(struct snapshot_reader *reader,
                 struct error *out_error)
 {
     struct writer writer = {.output = output, .hash = EVP_MD_CTX_new()};
-    if (writer.hash == NULL || EVP_DigestInit_ex(writer.hash, EVP_sha256(), NULL) != 1) {
+    if (writer.hash == nullptr ||
+        EVP_DigestInit_ex(writer.hash, EVP_sha256(), nullptr) != 1) {
         alloc_fail();
     }
     writer.backup = (struct backup_reader){.reader = reader,
@@ -185,7 +186,7 @@ bool etcd_write(struct snapshot_reader *reader,
                                            .progress = output->progress,
                                            .error = out_error};
     bool is_written = backup_reader_open(&writer.backup) && write_file(&writer);
-    CHECK(!is_written || EVP_DigestFinal_ex(writer.hash, output->hash, NULL) == 1);
+    CHECK(!is_written || EVP_DigestFinal_ex(writer.hash, output->hash, nullptr) == 1);
     EVP_MD_CTX_free(writer.hash);
     builder_fini(&writer.builder);
     sorter_fini(&writer.sorter);

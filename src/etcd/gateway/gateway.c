@@ -78,7 +78,7 @@ struct gateway *gateway_new(struct etcd *etcd, const struct settings *settings)
 void gateway_destroy(struct gateway **gateway)
 {
     free(*gateway);
-    *gateway = NULL;
+    *gateway = nullptr;
 }
 
 /* ---- the session ------------------------------------------------------------------- */
@@ -94,7 +94,7 @@ static void *open_session(void *gateway, int poll, void *event_data)
 // Takes responses for a limited time, as turning them into JSON is slow. True: more may be left.
 static bool receive_some(struct line *line, bool has_event)
 {
-    line->may_have_input = line->link != NULL && (line->may_have_input || has_event);
+    line->may_have_input = line->link != nullptr && (line->may_have_input || has_event);
     uint64_t until_us = line->may_have_input ? clock_now_us() + HTTP_TURN_US : 0;
     while (line->may_have_input) {
         line->may_have_input = etcd_link_receive(line->link);
@@ -124,7 +124,7 @@ static void close_session(void *state)
 
 static void close_call(struct exchange *exchange)
 {
-    if (exchange->line != NULL) {
+    if (exchange->line != nullptr) {
         exchange->line->may_have_input = true; // a cancellation may consume the edge
     }
     json_call_close(&exchange->json_call);
@@ -139,11 +139,11 @@ static bool open_call(struct exchange *exchange, struct line *line, uint64_t tim
         // Later, the outcome would be unknown.
         return refuse(&exchange->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
     }
-    if (line->link == NULL) {
+    if (line->link == nullptr) {
         line->link =
             etcd_link_open(session->gateway->etcd, session->poll, session->event_data);
     }
-    if (line->link == NULL) {
+    if (line->link == nullptr) {
         return refuse(&exchange->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
     }
     close_call(exchange);
@@ -194,7 +194,7 @@ static bool has_output(const struct json_call *json_call)
 // True once the engine has accepted or refused the credential.
 static bool is_judged(const struct json_call *json_call)
 {
-    return json_call->has_ended || json_call->sink.refusal != NULL ||
+    return json_call->has_ended || json_call->sink.refusal != nullptr ||
            etcd_call_is_trusted(json_call->call);
 }
 
@@ -242,7 +242,7 @@ static bool run_until(struct exchange *exchange,
 static bool is_listed(const struct settings *settings, struct cs_view origin)
 {
     struct cs_view rest = view_of_text(settings->as_etcd.cors);
-    struct cs_view listed = {0};
+    struct cs_view listed = {};
     bool is_found = false;
     while (!is_found && origin.bytes > 0 && text_take_part(&rest, ',', &listed)) {
         is_found = view_compare(text_trim(listed), origin) == 0;
@@ -286,10 +286,10 @@ static bool check_head(struct exchange *exchange)
     const struct http_request *request = exchange->request;
     const struct host_head head = host_head_of(request);
     struct refusal *refusal = &exchange->refusal;
-    if (request->refusal == NULL && is_allowed_origin(settings, &head)) {
+    if (request->refusal == nullptr && is_allowed_origin(settings, &head)) {
         return paths_find_target(request, &exchange->target, refusal);
     }
-    return request->refusal == NULL && host_check(&head, settings, refusal) &&
+    return request->refusal == nullptr && host_check(&head, settings, refusal) &&
            paths_find_target(request, &exchange->target, refusal) &&
            (exchange->target.page == PAGE_PROBE ||
             host_check_unmarked(&head, settings, refusal)) &&
@@ -438,7 +438,7 @@ static bool begin_login(struct exchange *exchange)
     }
     json_call_read_body(json_call, exchange->request->body);
     const Pb__AuthenticateRequest *login = (const void *)json_call->request;
-    if (login != NULL &&
+    if (login != nullptr &&
         !http_begin_login(exchange->request, view_of_text(login->name))) {
         (void)limit_count_refusal(RESOURCE_HTTP_LOGINS);
         json_call_fail(json_call, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
@@ -493,7 +493,7 @@ static bool begin_page(struct exchange *exchange)
     struct cs_view user =
         exchange->target.page == PAGE_NATIVE
             ? password_read_basic(exchange->caller.token, &exchange->password).name
-            : view_of(NULL, 0);
+            : view_of(nullptr, 0);
     if (user.bytes == 0) {
         return open_unpooled_call(exchange);
     }
@@ -505,7 +505,7 @@ static bool begin_page(struct exchange *exchange)
 static enum http_step serve_page(struct exchange *exchange)
 {
     const struct gateway_target *target = &exchange->target;
-    if (target->method != NULL && !exchange->is_running) {
+    if (target->method != nullptr && !exchange->is_running) {
         if (begin_page(exchange)) {
             json_call_read_page(&exchange->json_call, exchange->request->body);
         } else if (target->page != PAGE_PROBE) {
@@ -560,7 +560,7 @@ static void put_refusal(struct exchange *exchange, const struct refusal *refusal
         traffic_count_failure(TRAFFIC_UNREAD, refusal->status);
     }
     exchange->fields.bytes = 0;
-    if (refusal->allow != NULL) {
+    if (refusal->allow != nullptr) {
         text_append(&exchange->fields, "Allow: ");
         text_append(&exchange->fields, refusal->allow);
         text_append(&exchange->fields, "\r\n");
@@ -575,7 +575,7 @@ static void put_refusal(struct exchange *exchange, const struct refusal *refusal
 
 static void add_cors(struct exchange *exchange)
 {
-    struct cs_buffer fields = {0};
+    struct cs_buffer fields = {};
     put_cors_fields(exchange->session->gateway->settings, exchange->request, &fields);
     if (fields.bytes > 0) {
         buffer_append(&fields, exchange->reply.fields.data, exchange->reply.fields.bytes);
@@ -589,7 +589,7 @@ static const struct http_reply *respond(void *state)
 {
     struct exchange *exchange = state;
     enum http_step step = HTTP_STEP_DONE;
-    if (exchange->request->refusal != NULL) {
+    if (exchange->request->refusal != nullptr) {
         put_refusal(exchange, exchange->request->refusal);
     } else if (exchange->is_refused && exchange->json_call.has_ended) {
         put_output(exchange);
@@ -597,7 +597,7 @@ static const struct http_reply *respond(void *state)
         step = exchange->is_refused ? HTTP_STEP_FAILED : serve(exchange);
     }
     if (step == HTTP_STEP_LATER) {
-        return NULL;
+        return nullptr;
     }
     if (step == HTTP_STEP_FAILED) {
         put_refusal(exchange, &exchange->refusal);

@@ -28,7 +28,7 @@ static void count_bytes(struct json_call *adapter, uint64_t bytes)
 
 static void count_start(struct json_call *adapter)
 {
-    if (adapter->etcd != NULL && adapter->began_us == 0) {
+    if (adapter->etcd != nullptr && adapter->began_us == 0) {
         adapter->began_us = clock_now_us();
         etcd_count_start(adapter->etcd, adapter->method);
     }
@@ -37,17 +37,17 @@ static void count_start(struct json_call *adapter)
 // Counts the call's end in the metrics. Clearing `etcd` makes sure that this happens once.
 static void count_end(struct json_call *adapter, enum etcd_code code)
 {
-    if (adapter->etcd != NULL) {
+    if (adapter->etcd != nullptr) {
         count_start(adapter); // if it was refused before its body
         etcd_count_end(adapter->etcd, adapter->method, adapter->call, code,
                        clock_now_us() - adapter->began_us);
-        adapter->etcd = NULL;
+        adapter->etcd = nullptr;
     }
 }
 
 static void count_sent(const struct json_call *adapter, uint64_t bytes)
 {
-    if (adapter->etcd != NULL) {
+    if (adapter->etcd != nullptr) {
         etcd_count_sent(adapter->etcd, bytes);
     }
 }
@@ -87,7 +87,7 @@ void json_call_fail(struct json_call *adapter, enum etcd_code code, const char *
     adapter->has_ended = true;
     adapter->code = failure.code;
     adapter->must_close = failure_is(failure, FAILURE_STOPPED) ||
-                          (failure.code == ETCD_UNAVAILABLE && adapter->etcd != NULL &&
+                          (failure.code == ETCD_UNAVAILABLE && adapter->etcd != nullptr &&
                            etcd_is_cut_off(adapter->etcd));
     count_end(adapter, failure.code);
     if (adapter->method->gives_stream) {
@@ -107,7 +107,7 @@ static void count_cancellation(struct json_call *adapter, const ProtobufCMessage
     if (message->descriptor == &pb__watch_response__descriptor &&
         ((const Pb__WatchResponse *)message)->canceled && adapter->watch_count > 0) {
         adapter->watch_count--;
-        adapter->has_ended = adapter->watch_count == 0 && adapter->request == NULL;
+        adapter->has_ended = adapter->watch_count == 0 && adapter->request == nullptr;
     }
 }
 
@@ -121,7 +121,7 @@ static void send_response(struct etcd_sink *sink, const ProtobufCMessage *messag
     size_t start = adapter->output.bytes;
     adapter->has_response = true;
     if (adapter->method->gives_stream) {
-        json_open_object(&json, NULL);
+        json_open_object(&json, nullptr);
         json_put_message(&json, "result", message);
         if (sink->tail.bytes > 0) { // {a} and {b} become {a,b}
             adapter->output.data[adapter->output.bytes - 1] = ',';
@@ -130,7 +130,7 @@ static void send_response(struct etcd_sink *sink, const ProtobufCMessage *messag
         json_close_line(&json);
         count_cancellation(adapter, message);
     } else {
-        json_put_message(&json, NULL, message);
+        json_put_message(&json, nullptr, message);
     }
     count_sent(adapter, adapter->output.bytes - start);
 }
@@ -149,7 +149,7 @@ static void announce(struct etcd_sink *sink, uint64_t bytes)
 static struct cs_buffer *extend(struct etcd_sink *sink)
 {
     struct json_call *adapter = (struct json_call *)sink;
-    return adapter->has_ended ? NULL : &adapter->output;
+    return adapter->has_ended ? nullptr : &adapter->output;
 }
 
 // Back-pressure for a response in parts. The flag tells the gateway to send the output now.
@@ -173,7 +173,7 @@ static void end(struct etcd_sink *sink, enum etcd_code code, const char *text)
 static bool has_left(struct etcd_sink *sink)
 {
     struct http_client *client = ((struct json_call *)sink)->client;
-    return client != NULL && client->check(client, false) == HTTP_GONE;
+    return client != nullptr && client->check(client, false) == HTTP_GONE;
 }
 
 // The engine has responded: wakes the HTTP request, whose timeout then starts again.
@@ -181,7 +181,7 @@ static void notice(struct etcd_sink *sink)
 {
     struct json_call *adapter = (struct json_call *)sink;
     adapter->is_noticed = true;
-    if (adapter->client != NULL) {
+    if (adapter->client != nullptr) {
         adapter->client->wake(adapter->client);
     }
 }
@@ -233,7 +233,7 @@ void json_call_open(struct json_call *adapter,
                                            .end = end,
                                            .has_left = has_left,
                                            .notice = notice},
-                                  .etcd = method->grpc_path != NULL ? etcd : NULL,
+                                  .etcd = method->grpc_path != nullptr ? etcd : nullptr,
                                   .method = method,
                                   .link = link};
     adapter->call = etcd_call_open(link, method, caller, &adapter->sink);
@@ -241,10 +241,10 @@ void json_call_open(struct json_call *adapter,
 
 static void decode_request(struct json_call *adapter, struct cs_view *text)
 {
-    struct error error = {0};
+    struct error error = {};
     adapter->request =
         json_take_message(adapter->method->request, text, &adapter->arena, &error);
-    if (adapter->request == NULL) {
+    if (adapter->request == nullptr) {
         json_call_fail(adapter, ETCD_INVALID_ARGUMENT, error.text);
     }
 }
@@ -253,7 +253,7 @@ void json_call_read_body(struct json_call *adapter, struct cs_view body)
 {
     bool is_stream = adapter->method->takes_stream;
     count_start(adapter);
-    if (adapter->etcd != NULL) {
+    if (adapter->etcd != nullptr) {
         etcd_count_received(adapter->etcd, body.bytes);
     }
     if (is_stream && !json_has_message(body)) {
@@ -281,8 +281,8 @@ static void pass_request(struct json_call *adapter)
     }
     // The next one is decoded first, because a response may come at once and must know of it.
     struct arena arena = adapter->arena;
-    adapter->arena = (struct arena){0};
-    adapter->request = NULL;
+    adapter->arena = (struct arena){};
+    adapter->request = nullptr;
     if (json_has_message(adapter->unread)) {
         decode_request(adapter, &adapter->unread);
     }
@@ -291,7 +291,7 @@ static void pass_request(struct json_call *adapter)
                           protobuf_c_message_get_packed_size(request), &arena);
     }
     arena_fini(&arena);
-    if (adapter->request == NULL && adapter->method->takes_stream) {
+    if (adapter->request == nullptr && adapter->method->takes_stream) {
         etcd_call_end_input(adapter->call);
     }
 }
@@ -302,7 +302,7 @@ bool json_call_step(struct json_call *adapter)
     if (adapter->has_ended) {
         return false;
     }
-    if (adapter->request != NULL && !etcd_call_is_busy(adapter->call)) {
+    if (adapter->request != nullptr && !etcd_call_is_busy(adapter->call)) {
         pass_request(adapter);
         return true;
     }
@@ -314,7 +314,7 @@ bool json_call_step(struct json_call *adapter)
 // A stranger's body is not read, and every watch in it would get the same response.
 void json_call_maybe_refuse_watch(struct json_call *adapter)
 {
-    if (adapter->sink.refusal != NULL) {
+    if (adapter->sink.refusal != nullptr) {
         json_call_read_body(adapter, view_of_text("{\"create_request\":{}}"));
         (void)json_call_step(adapter);
     }
@@ -364,13 +364,13 @@ void json_call_close(struct json_call *adapter)
     arena_fini(&adapter->arena);
     buffer_fini(&adapter->later);
     buffer_fini(&adapter->output);
-    *adapter = (struct json_call){0};
+    *adapter = (struct json_call){};
 }
 
 // Calls take only etcd's messages, so a native body travels as the value of a PutRequest.
 void json_call_read_page(struct json_call *adapter, struct cs_view body)
 {
-    struct cs_buffer message = {0};
+    struct cs_buffer message = {};
     if (adapter->method->request == &pb__put_request__descriptor) {
         struct json json = json_open_line(&message);
         json_put_base64(&json, "value", body);

@@ -33,13 +33,13 @@ static const struct etcd_method *find_native(struct cs_view path)
            : view_is_text(path, "/-/members") ? &etcd_members_page
            : view_is_text(path, "/-/callers") ? &etcd_callers_page
            : view_is_text(path, "/-/brake")   ? &etcd_brake_page
-                                              : NULL;
+                                              : nullptr;
 }
 
 static struct gateway_target find_page(struct cs_view path, struct cs_view query)
 {
     struct gateway_target target = {.method = find_native(path)};
-    if (target.method != NULL) {
+    if (target.method != nullptr) {
         target.page = PAGE_NATIVE;
     } else if (view_is_text(path, "/version")) {
         target.page = PAGE_VERSION;
@@ -65,7 +65,7 @@ bool paths_find_target(const struct http_request *request,
     bool is_options = view_is_text(request->method, "OPTIONS");
     *out = find_page(request->path, request->query);
     if (is_options && out->page != PAGE_VERSION && out->page != PAGE_PROBE) {
-        *out = find_page(view_of_text("/livez"), view_of(NULL, 0));
+        *out = find_page(view_of_text("/livez"), view_of(nullptr, 0));
     }
     if (request->is_metrics_port && out->page != PAGE_METRICS &&
         out->page != PAGE_PROBE) {
@@ -80,8 +80,9 @@ bool paths_find_target(const struct http_request *request,
         return view_is_text(request->method, "GET") || request->is_head || is_options ||
                refuse_method("GET, HEAD", refusal);
     }
-    out->method = out->method != NULL ? out->method : etcd_method_of_json(request->path);
-    if (out->method == NULL) {
+    out->method =
+        out->method != nullptr ? out->method : etcd_method_of_json(request->path);
+    if (out->method == nullptr) {
         return refuse_path(request->path, refusal);
     }
     return view_is_text(request->method, "POST") || refuse_method("POST", refusal);

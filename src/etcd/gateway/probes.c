@@ -19,9 +19,9 @@ struct check {
 // does not help a node that is loading or has lost its quorum.
 static const struct check CHECKS[] = {
     {"/health", "NOSPACE", PROBLEM_FULL, "ALARM NOSPACE"},
-    {"/health", NULL, PROBLEM_UNREADY, "RAFT NO LEADER"},
-    {"/livez", "serializable_read", 0, NULL},
-    {"/readyz", "data_corruption", 0, NULL},
+    {"/health", nullptr, PROBLEM_UNREADY, "RAFT NO LEADER"},
+    {"/livez", "serializable_read", 0, nullptr},
+    {"/readyz", "data_corruption", 0, nullptr},
     {"/readyz", "serializable_read", PROBLEM_UNREADABLE, "the node has not caught up"},
     {"/readyz", "linearizable_read", PROBLEM_UNREADY, "no leader"},
     {"/readyz", "non_learner", PROBLEM_NO_VOTE, "not supported for learner"},
@@ -31,8 +31,8 @@ enum { CHECK_COUNT = sizeof CHECKS / sizeof *CHECKS };
 
 static bool has_value(struct cs_view query, const char *name, const char *wanted)
 {
-    struct cs_view value = {0};
-    struct cs_view key = {0};
+    struct cs_view value = {};
+    struct cs_view key = {};
     while (text_take_part(&query, '&', &value)) {
         uint8_t decoded[32];
         size_t bytes = 0;
@@ -47,7 +47,7 @@ static bool has_value(struct cs_view query, const char *name, const char *wanted
 
 static bool is_excluded(const struct check *check, struct cs_view query)
 {
-    return (check->name != NULL && has_value(query, "exclude", check->name)) ||
+    return (check->name != nullptr && has_value(query, "exclude", check->name)) ||
            (check->problems == PROBLEM_UNREADY &&
             has_value(query, "serializable", "true"));
 }
@@ -56,7 +56,7 @@ static bool is_excluded(const struct check *check, struct cs_view query)
 static bool is_path_of(const struct check *check, struct cs_view path)
 {
     size_t bytes = strlen(check->root);
-    return check->name != NULL && strcmp(check->root, "/health") != 0 &&
+    return check->name != nullptr && strcmp(check->root, "/health") != 0 &&
            path.bytes > bytes && view_begins_with(path, view_of_text(check->root)) &&
            path.data[bytes] == '/' &&
            view_is_text(view_of(path.data + bytes + 1, path.bytes - bytes - 1),
@@ -89,7 +89,7 @@ const struct etcd_method *probes_method_of(const struct health_probe *probe)
     }
     return (problems & PROBLEM_UNREADY) != 0 ? &etcd_full_probe
            : problems != 0                   ? &etcd_local_probe
-                                             : NULL;
+                                             : nullptr;
 }
 
 // True if the check counts for this probe. Unlike etcd's learners, a replica serves all requests,
@@ -124,7 +124,7 @@ static const char *find_reason(const struct health_probe *probe, uint32_t proble
             return CHECKS[i].reason;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 struct http_reply
@@ -132,18 +132,18 @@ probes_reply(const struct health_probe *probe, uint32_t problems, struct cs_buff
 {
     const char *reason = find_reason(probe, problems);
     if (probe->is_json) {
-        text_append(body, reason == NULL ? "{\"health\":\"true\",\"reason\":\""
-                                         : "{\"health\":\"false\",\"reason\":\"");
-        text_append(body, reason == NULL ? "" : reason);
+        text_append(body, reason == nullptr ? "{\"health\":\"true\",\"reason\":\""
+                                            : "{\"health\":\"false\",\"reason\":\"");
+        text_append(body, reason == nullptr ? "" : reason);
         text_append(body, "\"}");
     } else {
-        if (reason != NULL || probe->is_verbose) {
+        if (reason != nullptr || probe->is_verbose) {
             put_lines(probe, problems, body);
         }
-        text_append(body, reason == NULL ? "ok\n" : "\n");
+        text_append(body, reason == nullptr ? "ok\n" : "\n");
     }
     return (struct http_reply){
-        .status = reason == NULL ? 200 : 503,
+        .status = reason == nullptr ? 200 : 503,
         .content_fields = probe->is_json ? GATEWAY_JSON_FIELDS
                                          : "Content-Type: text/plain; charset=utf-8\r\n",
         .body = view_of_buffer(body)};

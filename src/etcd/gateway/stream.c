@@ -54,7 +54,7 @@ static const struct http_reply *begin(struct http_stream *http, uint64_t waited_
     if (atomic_load(stream->is_stopping)) {
         json_call_fail(json_call, FAILURE_STOPPED.code, FAILURE_STOPPED.text);
     } else if (!is_ready(json_call) || is_delayed) {
-        return NULL;
+        return nullptr;
     }
     stream->reply = json_call_head(json_call);
     if (json_call->method->gives_stream && json_call->has_response) {
@@ -76,7 +76,7 @@ static void take_object(struct stream *stream, struct cs_buffer *out)
     const uint8_t *from = output->data + stream->taken_bytes;
     size_t left_bytes = output->bytes - stream->taken_bytes;
     const uint8_t *newline = memchr(from, '\n', left_bytes);
-    size_t bytes = newline != NULL ? (size_t)(newline - from) + 1 : left_bytes;
+    size_t bytes = newline != nullptr ? (size_t)(newline - from) + 1 : left_bytes;
     buffer_append(out, from, bytes);
     stream->taken_bytes += bytes;
     if (stream->taken_bytes == output->bytes) {

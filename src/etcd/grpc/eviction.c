@@ -42,9 +42,9 @@ struct grpc_client *eviction_find_largest(const struct client_list *clients,
                                           victim_weight *weigh)
 {
     struct grpc_client *largest = TAILQ_FIRST(clients);
-    struct grpc_client *client = NULL;
+    struct grpc_client *client = nullptr;
     uint64_t lead = weigh == eviction_weigh_standing ? 1 : 0;
-    CHECK(largest != NULL);
+    CHECK(largest != nullptr);
     TAILQ_FOREACH(client, clients, links)
     {
         largest = weigh(client) + lead > weigh(largest) ? client : largest;
@@ -59,8 +59,8 @@ struct grpc_client *eviction_find_largest(const struct client_list *clients,
 struct grpc_client *eviction_find_replaceable(const struct client_list *clients,
                                               uint64_t now_ms)
 {
-    struct grpc_client *victim = NULL;
-    struct grpc_client *client = NULL;
+    struct grpc_client *victim = nullptr;
+    struct grpc_client *client = nullptr;
     uint64_t most = 0;
     TAILQ_FOREACH(client, clients, links)
     {
@@ -72,7 +72,7 @@ struct grpc_client *eviction_find_replaceable(const struct client_list *clients,
         }
         uint64_t weight =
             count_neighbors(client) + (session->is_trusted ? 0 : UINT32_MAX);
-        if (victim == NULL || weight > most ||
+        if (victim == nullptr || weight > most ||
             (weight == most && session->is_trusted &&
              session->active_ms < victim->session.active_ms)) {
             victim = client;

@@ -56,7 +56,7 @@ void fields_add(struct header_fields *fields, struct cs_view name, struct cs_vie
     }
     if (view_is_text(name, ":path")) {
         fields->method = etcd_method_of_grpc(value);
-        if (fields->method == NULL) {
+        if (fields->method == nullptr) {
             text_show(value, fields->unknown_path);
         }
     } else if (view_is_text(name, ":method")) {

@@ -41,13 +41,13 @@ void goaway_drain(struct grpc_session *session, const char *reason)
  */
 void goaway_disown_reads(struct grpc_session *session, const char *reason)
 {
-    const struct stream *stream = NULL;
+    const struct stream *stream = nullptr;
     begin_draining(session);
     TAILQ_FOREACH_REVERSE(stream, &session->streams, stream_queue, siblings)
     {
         const struct etcd_method *method = stream->fields.method;
-        if (stream->id == session->served_id && !stream->has_response && method != NULL &&
-            method->gives_stream && !method->takes_stream) {
+        if (stream->id == session->served_id && !stream->has_response &&
+            method != nullptr && method->gives_stream && !method->takes_stream) {
             session->served_id = stream->id > 1 ? stream->id - 2 : 0;
         }
     }
@@ -99,11 +99,11 @@ void goaway_notice(struct grpc_session *session, const nghttp2_goaway *frame)
 /* nghttp2 has already packed its own GOAWAY, at `start`, so the missing reason is patched in. */
 void goaway_complete(struct grpc_session *session, struct cs_buffer *out, size_t start)
 {
-    if (session->owed_reason != NULL) {
+    if (session->owed_reason != nullptr) {
         text_append(out, session->owed_reason);
         // The lowest byte of the length is enough.
         out->data[start + 2] = (uint8_t)(out->bytes - start - FRAME_HEAD_BYTES);
-        session->owed_reason = NULL;
+        session->owed_reason = nullptr;
     }
 }
 

@@ -111,7 +111,7 @@ static enum resource find_shortage(const struct grpc *grpc,
             STRANGERS_MIN + descriptors_pool() / STRANGERS_SHARE) {
         return RESOURCE_CONNECTIONS;
     }
-    size_t bytes = state_session_bytes(h2->tls != NULL);
+    size_t bytes = state_session_bytes(h2->tls != nullptr);
     if (memory_room(MEMORY_CONNECTIONS) < strangers_bytes + bytes ||
         !limit_allows(&(struct limit_claim){RESOURCE_CONNECTION_MEMORY, .held = file.held,
                                             .amount = bytes})) {
@@ -127,7 +127,7 @@ make_room(struct grpc *grpc, const struct h2_connection *h2, enum resource short
     uint64_t now_ms = clock_now_ms();
     struct grpc_client *victim = eviction_find_replaceable(&grpc->clients, now_ms);
     // An address does not displace one that holds far less.
-    if (victim != NULL &&
+    if (victim != nullptr &&
         (!victim->session.is_trusted ||
          2 * share_weight(&victim->h2->share) >= share_weight(&h2->share))) {
         dismiss(grpc, victim, limit_count_refusal(shortage));
@@ -244,7 +244,7 @@ static void *run(void *context)
     stop_running(grpc);
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
     block_cache_empty(&loop->block_cache);
-    return NULL;
+    return nullptr;
 }
 
 /* ---- other threads ---- */
@@ -267,15 +267,15 @@ struct grpc *grpc_start(const struct grpc_setup *setup)
     bool is_good = true;
     grpc->setup = *setup;
     CHECK(setup->thread_count <= LIMIT_THREADS &&
-          pthread_mutex_init(&grpc->lock, NULL) == 0 &&
-          pthread_cond_init(&grpc->resumed, NULL) == 0);
+          pthread_mutex_init(&grpc->lock, nullptr) == 0 &&
+          pthread_cond_init(&grpc->resumed, nullptr) == 0);
     TAILQ_INIT(&grpc->clients);
     while (is_good && grpc->quotas.thread_count < larger(setup->thread_count, 1)) {
         is_good = init_loop(grpc, &grpc->loops[grpc->quotas.thread_count++]);
     }
     while (is_good && grpc->started_count < grpc->quotas.thread_count) {
         struct loop *loop = &grpc->loops[grpc->started_count];
-        is_good = pthread_create(&loop->thread, NULL, run, loop) == 0;
+        is_good = pthread_create(&loop->thread, nullptr, run, loop) == 0;
         grpc->started_count += is_good ? 1 : 0;
     }
     grpc->running_count = grpc->started_count; // no thread pauses before it has a client
@@ -340,14 +340,14 @@ void grpc_stop(struct grpc *grpc)
 {
     ask_phase(grpc, STOPPING);
     for (uint32_t i = 0; i < grpc->started_count; i++) {
-        CHECK(pthread_join(grpc->loops[i].thread, NULL) == 0);
+        CHECK(pthread_join(grpc->loops[i].thread, nullptr) == 0);
     }
 }
 
 void grpc_destroy(struct grpc **grpc)
 {
     struct grpc *ending = *grpc;
-    *grpc = NULL;
+    *grpc = nullptr;
     for (uint32_t i = 0; i < ending->quotas.thread_count; i++) {
         struct loop *loop = &ending->loops[i];
         CHECK(STAILQ_EMPTY(&loop->arrived) && STAILQ_EMPTY(&loop->taken));

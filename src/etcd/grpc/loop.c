@@ -53,7 +53,8 @@ static void close_client(struct loop *loop, struct grpc_client *client)
           TAILQ_LAST(&loop->clients, client_list) != client &&
           TAILQ_FIRST(&loop->thread_state.dirty) != &client->session);
     loop->all->setup.progress->grpc_connections--;
-    (void)epoll_ctl(loop->thread_state.poll, EPOLL_CTL_DEL, client->h2->descriptor, NULL);
+    (void)epoll_ctl(loop->thread_state.poll, EPOLL_CTL_DEL, client->h2->descriptor,
+                    nullptr);
     loop_drop(loop, client->h2);
     buffer_fini(&client->unsent);
     free(client);
@@ -62,7 +63,7 @@ static void close_client(struct loop *loop, struct grpc_client *client)
 // A certificate can expire or be revoked long after the handshake.
 static void check_certificate(struct grpc_client *client)
 {
-    struct refusal refusal = {0};
+    struct refusal refusal = {};
     if (!tls_check_client(client->h2->tls, &refusal)) {
         session_distrust(&client->session, &refusal);
     }
@@ -171,7 +172,7 @@ static void flush_all(struct loop *loop)
 {
     struct grpc_session_queue *dirty = &loop->thread_state.dirty;
     const struct grpc_session *last = TAILQ_LAST(dirty, grpc_session_queue);
-    bool is_done = last == NULL;
+    bool is_done = last == nullptr;
     while (!is_done) {
         struct grpc_session *session = TAILQ_FIRST(dirty);
         is_done = session == last;
@@ -223,7 +224,7 @@ void loop_adopt(struct loop *loop, struct h2_connection *h2)
                                          .address = h2->address,
                                          .descriptor = h2->descriptor,
                                          .client_name = h2->client_name,
-                                         .is_tls = h2->tls != NULL,
+                                         .is_tls = h2->tls != nullptr,
                                          .is_trusted = !loop->all->setup.has_strangers,
                                          .is_withheld = must_withhold(loop, 0)},
                              .h2 = h2,
@@ -247,8 +248,8 @@ void loop_adopt(struct loop *loop, struct h2_connection *h2)
 // Begins to drain or to stop. A connection that was never greeted has run no call, and just closes.
 static void enter_phase(struct loop *loop, enum loop_phase phase)
 {
-    struct grpc_client *client = NULL;
-    struct grpc_client *next = NULL;
+    struct grpc_client *client = nullptr;
+    struct grpc_client *next = nullptr;
     loop->phase = phase;
     loop->stop_ms = loop->thread_state.now_ms + STOP_MS;
     // Calls that the engine has answered keep their response.
@@ -269,7 +270,7 @@ static void enter_phase(struct loop *loop, enum loop_phase phase)
 // Sends the withheld SETTINGS that are due.
 static void maybe_greet(struct loop *loop)
 {
-    struct grpc_client *client = NULL;
+    struct grpc_client *client = nullptr;
     if (loop->may_withhold && !is_catching_up(loop)) {
         loop->may_withhold = false;
         TAILQ_FOREACH(client, &loop->clients, siblings)
@@ -300,8 +301,8 @@ static void take_arrivals(struct loop *loop)
 // The periodic work that no event triggers: deadlines, certificates, and freeing cached memory.
 static void tick(struct loop *loop)
 {
-    struct grpc_client *client = NULL;
-    struct grpc_client *next = NULL;
+    struct grpc_client *client = nullptr;
+    struct grpc_client *next = nullptr;
     loop->ticked_ms = loop->thread_state.now_ms;
     loop->thread_state.is_starved = starvation_poll(&loop->starvation);
     block_cache_empty(&loop->block_cache);

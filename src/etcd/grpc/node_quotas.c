@@ -39,13 +39,13 @@ bool node_quotas_take(struct thread_state *thread,
 {
     struct node_quotas *quotas = thread->quotas;
     const struct thread_state *next = quotas->next[quota];
-    if (fits && (next == NULL || next == thread)) {
+    if (fits && (next == nullptr || next == thread)) {
         quotas->taken[quota] += amount;
         thread->taken[quota] += amount;
         thread->has_changed_quota = true;
         return true;
     }
-    if (next == NULL &&
+    if (next == nullptr &&
         thread->taken[quota] * quotas->thread_count < quotas->taken[quota]) {
         (void)atomic_compare_exchange_strong(&quotas->next[quota], &next, thread);
     }
@@ -71,7 +71,7 @@ void node_quotas_withdraw(const struct thread_state *thread)
 {
     for (int quota = 0; quota < QUOTAS; quota++) {
         if (thread->quotas->next[quota] == thread) {
-            thread->quotas->next[quota] = NULL;
+            thread->quotas->next[quota] = nullptr;
         }
     }
 }

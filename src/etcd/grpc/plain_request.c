@@ -95,7 +95,7 @@ static void take_fields(struct plain_request *plain)
         take_field(plain, (struct http_field){name, text_trim(value)});
         at += SIZES_BYTES + name.bytes + value.bytes;
     }
-    if (request->host.data != NULL) { // the last Host counts
+    if (request->host.data != nullptr) { // the last Host counts
         take_field(plain, (struct http_field){view_of_text("host"), request->host});
     }
     request->fields = (const void *)plain->fields.data;
@@ -105,7 +105,7 @@ static void take_fields(struct plain_request *plain)
                      "the header fields are larger than %d bytes",
                      LIMIT_GRPC_HEADER_BYTES);
     }
-    request->refusal = plain->refusal.status != CS_OK ? &plain->refusal : NULL;
+    request->refusal = plain->refusal.status != CS_OK ? &plain->refusal : nullptr;
 }
 
 static void wake_client(struct http_client *client)
@@ -136,7 +136,7 @@ void plain_request_open(struct stream *stream, struct cs_buffer *kept)
                     .client_name = session->client_name,
                     .client = &plain->client,
                     .is_stopping = &thread->is_stopping}};
-    *kept = (struct cs_buffer){0};
+    *kept = (struct cs_buffer){};
     take_fields(plain);
     stream->plain = plain;
     stream->is_json = true;
@@ -357,9 +357,9 @@ static void put_reply(struct plain_request *plain, const struct http_reply *repl
 static void finish(struct plain_request *plain)
 {
     struct stream *stream = plain->stream;
-    if (plain->state != NULL) {
+    if (plain->state != nullptr) {
         stream->session->thread_state->handler->finish(plain->state);
-        plain->state = NULL;
+        plain->state = nullptr;
     }
     end_turn(plain);
     stream_limits_release(stream);
@@ -400,7 +400,7 @@ static bool respond(struct plain_request *plain)
     struct stream *stream = plain->stream;
     const struct http_reply *reply =
         stream->session->thread_state->handler->respond(plain->state);
-    if (reply == NULL) {
+    if (reply == nullptr) {
         if (plain->client.login.amount > 0) {
             end_turn(plain);
         }
@@ -409,7 +409,7 @@ static bool respond(struct plain_request *plain)
     if (!reply->is_stranger) {
         stream_limits_trust(stream->session);
     }
-    if (reply->stream != NULL) {
+    if (reply->stream != nullptr) {
         return open_source(plain, reply->stream);
     }
     put_reply(plain, reply);
@@ -426,7 +426,7 @@ static bool send_part(struct plain_request *plain)
 {
     struct stream *stream = plain->stream;
     const struct grpc_session *session = stream->session;
-    struct cs_view part = {0};
+    struct cs_view part = {};
     if (response_is_full(stream) && !session->is_distrusted) {
         return false;
     }
@@ -459,11 +459,11 @@ static bool read_source(struct plain_request *plain)
     }
     if (!plain->has_head) {
         const struct http_reply *reply = source->begin(source, count_waited_ms(plain));
-        if (reply != NULL) {
+        if (reply != nullptr) {
             put_reply(plain, reply);
-            stream->has_ended = reply->stream == NULL;
+            stream->has_ended = reply->stream == nullptr;
         }
-        return reply != NULL;
+        return reply != nullptr;
     }
     enum http_flow flow =
         stream->output.bytes > 0 ? HTTP_FLOW_IDLE : source->read(source, &stream->output);
@@ -492,7 +492,7 @@ void plain_request_advance(struct stream *stream)
 bool plain_request_needs_ticks(const struct stream *stream)
 {
     const struct plain_request *plain = stream->plain;
-    return plain->source == NULL || !plain->has_head ||
+    return plain->source == nullptr || !plain->has_head ||
            !plain->source->mux_stream.has_sent;
 }
 
@@ -500,9 +500,9 @@ void plain_request_close(struct stream *stream)
 {
     struct plain_request *plain = stream->plain;
     finish(plain);
-    if (plain->source != NULL) {
+    if (plain->source != nullptr) {
         plain->source->destroy(plain->source);
     }
-    stream->plain = NULL;
+    stream->plain = nullptr;
     free(plain);
 }

@@ -48,7 +48,7 @@ static void count_output(struct stream *stream)
     if (stream->is_lasting) {
         session->lasting_bytes += change;
         thread_state->lasting_bytes += change;
-    } else if ((method == NULL || !method->gives_stream) && !stream->is_in_parts) {
+    } else if ((method == nullptr || !method->gives_stream) && !stream->is_in_parts) {
         session->unsent_bytes += change;
     }
 }
@@ -74,7 +74,7 @@ static struct cs_buffer *extend(struct etcd_sink *sink)
     struct stream *stream = (struct stream *)sink;
     struct cs_buffer *output = &stream->output;
     if (stream->has_ended) {
-        return NULL;
+        return nullptr;
     }
     if (stream->sent_bytes > count_unsent(stream)) {
         output->bytes = count_unsent(stream);
@@ -237,7 +237,7 @@ bool response_shed_reads(struct grpc_session *session, uint64_t bytes)
 {
     const size_t before_bytes = session->memory_bytes;
     struct stream *stream = TAILQ_LAST(&session->streams, stream_queue);
-    for (; stream != NULL && before_bytes - session->memory_bytes < bytes;
+    for (; stream != nullptr && before_bytes - session->memory_bytes < bytes;
          stream = TAILQ_PREV(stream, stream_queue, siblings)) {
         if (stream->sink.is_read && count_unsent(stream) > 0) {
             (void)limit_count_refusal(RESOURCE_TRANSFERS);
@@ -375,7 +375,7 @@ static void submit_header(struct stream *stream, const nghttp2_nv *fields, size_
     stream->has_response = true;
     stream->is_complete = count_ready(stream) == 0;
     if (nghttp2_submit_response(session->http2, stream->id, fields, count,
-                                stream->is_complete ? NULL : &data) != 0) {
+                                stream->is_complete ? nullptr : &data) != 0) {
         goaway_fail(session, NGHTTP2_INTERNAL_ERROR, "a response cannot be sent");
     }
 }
@@ -385,7 +385,7 @@ void response_continue(struct stream *stream)
 {
     const nghttp2_nv status = constant_of(":status", "100");
     (void)nghttp2_submit_headers(stream->session->http2, NGHTTP2_FLAG_NONE, stream->id,
-                                 NULL, &status, 1, NULL);
+                                 nullptr, &status, 1, nullptr);
     state_mark_dirty(stream->session);
 }
 
@@ -393,9 +393,9 @@ void response_continue(struct stream *stream)
 static void begin_json(struct stream *stream)
 {
     struct cs_view rest = view_of_buffer(&stream->message);
-    struct cs_view line = {0};
-    struct cs_view part = {0};
-    struct cs_buffer fields = {0};
+    struct cs_view line = {};
+    struct cs_view part = {};
+    struct cs_buffer fields = {};
     (void)text_take_part(&rest, '\n', &line);
     (void)text_take_part(&line, ' ', &part); // the version
     (void)text_take_part(&line, ' ', &part);
@@ -420,7 +420,7 @@ static void begin_grpc(struct stream *stream)
     bool has_data = count_ready(stream) > 0;
     // Clients repeat a refused stream by themselves, even a write. GOAWAY leads them elsewhere.
     // Nothing else makes Go's client repeat a RangeStream, or jetcd a write or a login (N5).
-    bool is_repeatable = !has_data && method != NULL && !method->takes_stream;
+    bool is_repeatable = !has_data && method != nullptr && !method->takes_stream;
     if (is_repeatable &&
         (stream->is_unserved ||
          (stream->is_cut_off && (stream->fields.is_java || method->gives_stream)))) {

@@ -285,10 +285,10 @@ static inline void state_queue(struct stream *stream, struct stream_queue *queue
     if (stream->queue == queue) {
         return;
     }
-    if (stream->queue != NULL) {
+    if (stream->queue != nullptr) {
         TAILQ_REMOVE(stream->queue, stream, links);
     }
-    if (queue != NULL) {
+    if (queue != nullptr) {
         TAILQ_INSERT_TAIL(queue, stream, links);
     }
     stream->queue = queue;
@@ -304,7 +304,7 @@ static inline void state_wake(struct stream *stream)
 /* Ends the withholding of a session. */
 static inline void state_greet(struct grpc_session *session)
 {
-    struct stream *stream = NULL;
+    struct stream *stream = nullptr;
     if (session->is_withheld) {
         session->is_withheld = false;
         session->opened_ms = session->thread_state->now_ms;

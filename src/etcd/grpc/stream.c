@@ -44,7 +44,7 @@ struct stream *stream_new(struct grpc_session *session, int32_t id)
 static bool update_trust(const struct stream *stream)
 {
     struct grpc_session *session = stream->session;
-    if (!session->is_trusted && stream->call != NULL &&
+    if (!session->is_trusted && stream->call != nullptr &&
         etcd_call_is_trusted(stream->call)) {
         stream_limits_trust(session);
     }
@@ -74,9 +74,9 @@ static void open_call(struct stream *stream)
         .is_tls = session->is_tls,
         .timeout_ms = stream->fields.timeout_ms,
         .needs_leader = stream->fields.needs_leader};
-    stream->call =
-        etcd_call_open(stream->link != NULL ? stream->link : session->thread_state->link,
-                       stream->fields.method, &caller, &stream->sink);
+    stream->call = etcd_call_open(stream->link != nullptr ? stream->link
+                                                          : session->thread_state->link,
+                                  stream->fields.method, &caller, &stream->sink);
 }
 
 static void wake(void *stream)
@@ -94,10 +94,10 @@ static void open_link(struct stream *stream)
 // Only the engine can verify a token, so the call waits for its user. False: later, or never.
 static bool take_share(struct stream *stream)
 {
-    struct refusal refusal = {0};
+    struct refusal refusal = {};
     uint64_t user = 0;
     if (!etcd_call_identify(stream->call, &user) || stream->has_ended) {
-        return stream->link == NULL &&
+        return stream->link == nullptr &&
                stream_limits_wait(stream); // its own link wakes it
     }
     return stream_limits_open_end(stream, user, LIMIT_GRPC_STREAM_BYTES, &refusal) ||
@@ -109,12 +109,12 @@ static bool take_share(struct stream *stream)
 static bool start_call(struct stream *stream)
 {
     const struct etcd_method *method = stream->fields.method;
-    if (stream->call == NULL && method->is_lasting && !update_trust(stream)) {
+    if (stream->call == nullptr && method->is_lasting && !update_trust(stream)) {
         stream->is_probe = true;
         open_call(stream);
     }
     if (stream->is_probe) {
-        if (stream->sink.refusal != NULL && !update_trust(stream)) {
+        if (stream->sink.refusal != nullptr && !update_trust(stream)) {
             return true; // the probe refuses each watch, within the limits of strangers
         }
         if (!await_trust(stream)) {
@@ -123,10 +123,10 @@ static bool start_call(struct stream *stream)
         stream->is_probe = false;
         etcd_call_close(&stream->call);
     }
-    if (stream->call == NULL && method->is_lasting) {
+    if (stream->call == nullptr && method->is_lasting) {
         open_link(stream);
     }
-    if (stream->call == NULL) {
+    if (stream->call == nullptr) {
         open_call(stream);
     }
     bool needs_share = (method->is_lasting || method->takes_stream) &&
@@ -149,11 +149,11 @@ static void close_call(struct stream *stream)
 {
     count_end(stream);
     (void)update_trust(stream);
-    if (stream->plain != NULL) {
+    if (stream->plain != nullptr) {
         plain_request_close(stream);
     }
     etcd_call_close(&stream->call);
-    if (stream->link != NULL) {
+    if (stream->link != nullptr) {
         etcd_link_close(&stream->link);
         mux_stream_close(&stream->mux_stream);
     }
@@ -167,7 +167,7 @@ void stream_destroy(struct stream *stream)
 {
     struct grpc_session *session = stream->session;
     close_call(stream);
-    state_queue(stream, NULL);
+    state_queue(stream, nullptr);
     stream->sent_bytes = 0;
     buffer_fini(&stream->output);
     response_count(stream);
@@ -188,12 +188,12 @@ void stream_begin(struct stream *stream)
     const struct header_fields *fields = &stream->fields;
     struct grpc_session *session = stream->session;
     stream->has_fields = true;
-    stream->is_lasting = fields->method != NULL && fields->method->is_lasting;
-    if (fields->method != NULL) {
+    stream->is_lasting = fields->method != nullptr && fields->method->is_lasting;
+    if (fields->method != nullptr) {
         stream->began_us = clock_now_us();
         etcd_count_start(session->thread_state->etcd, fields->method);
     }
-    if (fields->method == NULL && !fields->is_like_grpc) {
+    if (fields->method == nullptr && !fields->is_like_grpc) {
         // Health checks must get their answer, and JSON waits in the gateway.
         state_greet(session);
         plain_request_open(stream, &session->kept);
@@ -205,7 +205,7 @@ void stream_begin(struct stream *stream)
         (void)response_fail(
             stream, ETCD_INVALID_ARGUMENT,
             "a gRPC call must be a POST of application/grpc; JSON is at /v3/");
-    } else if (fields->method == NULL) {
+    } else if (fields->method == nullptr) {
         (void)response_fail(stream, ETCD_UNIMPLEMENTED, "unknown method %s",
                             fields->unknown_path);
     } else if (fields->has_bad_timeout) {
@@ -298,15 +298,15 @@ static bool may_deliver(struct stream *stream)
     stream->awaited_ms = 0;
     // A busy call with a mux stream is woken by its responses.
     return !response_is_full(stream) &&
-           (!is_held || (stream->link == NULL && stream_limits_wait(stream)));
+           (!is_held || (stream->link == nullptr && stream_limits_wait(stream)));
 }
 
 // Decodes one message for the call. A plain put borrows the input, which saves a copy of its value.
 static void deliver(struct stream *stream, struct cs_view bytes)
 {
     const struct etcd_method *method = stream->fields.method;
-    struct arena arena = {0};
-    struct error error = {0};
+    struct arena arena = {};
+    struct error error = {};
     Pb__PutRequest put;
     ProtobufCMessage *request =
         method->borrows_put && message_borrow_put(bytes, &put)
@@ -316,7 +316,7 @@ static void deliver(struct stream *stream, struct cs_view bytes)
     if (method->takes_stream || method->is_lasting) { // others keep it until they respond
         stream_limits_release(stream);
     }
-    if (request == NULL) {
+    if (request == nullptr) {
         (void)response_fail(stream, ETCD_INTERNAL,
                             "grpc: error unmarshalling request: %s", error.text);
         arena_fini(&arena);
@@ -393,14 +393,14 @@ void stream_advance(struct stream *stream)
         stream->session->is_withheld) {
         return;
     }
-    if (stream->plain != NULL) {
+    if (stream->plain != nullptr) {
         plain_request_advance(stream);
     } else if (!stream->has_ended && start_call(stream)) {
         take_messages(stream);
         etcd_call_resume(stream->call);
         (void)update_trust(stream);
     }
-    if (stream->link != NULL) {
+    if (stream->link != nullptr) {
         read_link(stream);
     }
     if (stream->is_in_parts || (stream->is_input_closed && stream->output.bytes > 0)) {
@@ -408,7 +408,7 @@ void stream_advance(struct stream *stream)
     }
     if (stream->has_ended) {
         close_call(stream);
-        state_queue(stream, NULL);
+        state_queue(stream, nullptr);
     }
     response_count(stream);
     response_submit(stream);
@@ -471,7 +471,7 @@ void stream_tick(struct stream *stream)
     } else if (stream->is_json) {
         // A plain request checks its own timeouts when it is woken. The stream has a deadline only
         // after the reply, while the rest of the upload is discarded; a drain does not await that.
-        if (stream->plain != NULL && plain_request_needs_ticks(stream)) {
+        if (stream->plain != nullptr && plain_request_needs_ticks(stream)) {
             state_wake(stream);
         } else if (stream->deadline_ms != 0 &&
                    (now_ms >= stream->deadline_ms || session->is_draining)) {
@@ -483,7 +483,7 @@ void stream_tick(struct stream *stream)
                             LIMIT_GRPC_REQUEST_MS / 1000);
     } else if (stream->deadline_ms != 0 && now_ms >= stream->deadline_ms) {
         (void)response_fail(stream, ETCD_DEADLINE_EXCEEDED, "context deadline exceeded");
-    } else if (stream->call != NULL && !stream->has_ended) {
+    } else if (stream->call != nullptr && !stream->has_ended) {
         // Calls have no timers, so one that waits for memory or polls the health goes on here.
         etcd_call_resume(stream->call);
     }
@@ -493,6 +493,6 @@ void stream_tick(struct stream *stream)
 bool stream_is_undecided(const struct stream *stream)
 {
     const struct etcd_method *method = stream->fields.method;
-    return stream->call != NULL && stream->is_input_closed && !method->is_lasting &&
+    return stream->call != nullptr && stream->is_input_closed && !method->is_lasting &&
            !method->takes_stream;
 }

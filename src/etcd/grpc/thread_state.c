@@ -44,7 +44,7 @@ bool thread_state_init(struct thread_state *thread,
     TAILQ_INIT(&thread->due);
     TAILQ_INIT(&thread->waiting);
     TAILQ_INIT(&thread->dirty);
-    return thread->poll >= 0 && thread->link != NULL;
+    return thread->poll >= 0 && thread->link != nullptr;
 }
 
 void thread_state_fini(struct thread_state *thread)
@@ -98,7 +98,7 @@ static uint64_t find_lasting_bytes_max(const struct thread_state *thread)
 
 void thread_state_advance(struct thread_state *thread)
 {
-    struct memo memo = {0};
+    struct memo memo = {};
     thread->mux.memo = &memo;
     thread->lasting_bytes_max = find_lasting_bytes_max(thread);
     if (thread->may_have_responses) {
@@ -114,18 +114,18 @@ void thread_state_advance(struct thread_state *thread)
     node_quotas_withdraw(thread);
     while (!TAILQ_EMPTY(&thread->due)) {
         struct stream *stream = TAILQ_FIRST(&thread->due);
-        state_queue(stream, NULL);
+        state_queue(stream, nullptr);
         stream_advance(stream);
     }
     const struct stream *last = TAILQ_LAST(&thread->lasting, stream_queue);
-    thread->slice_end_ms = last != NULL ? clock_now_ms() + SLICE_MS : 0;
+    thread->slice_end_ms = last != nullptr ? clock_now_ms() + SLICE_MS : 0;
     for (bool is_over = false; !is_over && !TAILQ_EMPTY(&thread->lasting);) {
         struct stream *stream = TAILQ_FIRST(&thread->lasting);
-        state_queue(stream, NULL);
+        state_queue(stream, nullptr);
         stream_advance(stream);
         is_over = stream == last || clock_now_ms() >= thread->slice_end_ms;
     }
-    thread->mux.memo = NULL;
+    thread->mux.memo = nullptr;
     memo_clear(&memo);
 }
 

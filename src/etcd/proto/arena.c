@@ -34,7 +34,7 @@ static struct arena_block *add_block(struct arena *arena, size_t needed_bytes)
     size_t bytes = is_large ? needed_bytes : usual;
     struct arena_block *block = block_cache_alloc(sizeof *block + bytes);
     struct arena_block **place =
-        is_large && arena->blocks != NULL ? &arena->blocks->next : &arena->blocks;
+        is_large && arena->blocks != nullptr ? &arena->blocks->next : &arena->blocks;
     *block = (struct arena_block){.next = *place, .bytes = bytes};
     *place = block;
     arena->bytes += bytes;
@@ -46,7 +46,7 @@ void *arena_reserve(struct arena *arena, size_t bytes)
     CHECK(bytes < SIZE_MAX / 2);
     size_t rounded = (bytes + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
     struct arena_block *block = arena->blocks;
-    if (block == NULL || block->bytes - block->used_bytes < rounded) {
+    if (block == nullptr || block->bytes - block->used_bytes < rounded) {
         block = add_block(arena, rounded);
     }
     void *piece = block->data + block->used_bytes;
@@ -70,7 +70,7 @@ uint8_t *arena_copy(struct arena *arena, struct cs_view bytes)
 
 void arena_fini(struct arena *arena)
 {
-    while (arena->blocks != NULL) {
+    while (arena->blocks != nullptr) {
         struct arena_block *block = arena->blocks;
         arena->blocks = block->next;
         block_cache_free(block);

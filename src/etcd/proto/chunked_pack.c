@@ -23,12 +23,13 @@ static struct chunked_pack_gap *take_gap(struct gaps *gaps,
                                          const ProtobufCMessage *message)
 {
     if (gaps->next == gaps->end) {
-        return NULL;
+        return nullptr;
     }
     const struct chunked_pack_gap *gap = gaps->next;
-    return message == (gap->deletion != NULL ? &gap->deletion->base : &gap->range->base)
+    return message ==
+                   (gap->deletion != nullptr ? &gap->deletion->base : &gap->range->base)
                ? gaps->next++
-               : NULL;
+               : nullptr;
 }
 
 /* The size of a field that holds a message of this size. */
@@ -57,10 +58,10 @@ put_range(struct cs_buffer *out, const Pb__RangeResponse *range, struct gaps *ga
 {
     struct chunked_pack_gap *gap = take_gap(gaps, &range->base);
     Pb__RangeResponse rest = *range;
-    if (gap != NULL) {
+    if (gap != nullptr) {
         Pb__RangeResponse head = PB__RANGE_RESPONSE__INIT;
         head.header = range->header; // cppcheck-suppress unreadVariable
-        rest.header = NULL;          // cppcheck-suppress unreadVariable
+        rest.header = nullptr;       // cppcheck-suppress unreadVariable
         message_pack(out, &head.base);
         gap->offset = out->bytes;
     }
@@ -77,7 +78,7 @@ put_leaf(struct cs_buffer *out, const ProtobufCMessage *message, struct gaps *ga
     }
     struct chunked_pack_gap *gap = take_gap(gaps, message);
     message_pack(out, message);
-    if (gap != NULL) {
+    if (gap != nullptr) {
         gap->offset = out->bytes;
     }
 }
@@ -99,7 +100,7 @@ static uint64_t measure_step(const Pb__StepResult *step, struct gaps *gaps)
     if (step->kind_case != PB__STEP_RESULT__KIND_RESPONSE_TXN) {
         const struct chunked_pack_gap *gap = take_gap(gaps, leaf_of(step));
         return protobuf_c_message_get_packed_size(leaf_of(step)) +
-               (gap != NULL ? gap->bytes : 0);
+               (gap != nullptr ? gap->bytes : 0);
     }
     const Pb__TxnResponse *txn = step->response_txn;
     const Pb__TxnResponse head = without_steps(txn);
@@ -165,7 +166,7 @@ static uint64_t json_pair_bytes(const Pb__KeyValue *pair)
 
 static void set_pairs(struct chunked_pack_gap *gap, Pb__KeyValue **pairs, size_t count)
 {
-    if (gap->deletion != NULL) {
+    if (gap->deletion != nullptr) {
         gap->deletion->n_prev_kvs = count;
         gap->deletion->prev_kvs = pairs;
     } else {
@@ -184,22 +185,22 @@ static void put_json_frame(struct cs_buffer *out,
                            size_t gap_count)
 {
     static const char MARK[] = "[{}";
-    Pb__KeyValue *no_pair = NULL;
-    struct cs_buffer marked = {0};
+    Pb__KeyValue *no_pair = nullptr;
+    struct cs_buffer marked = {};
     struct json json = json_over(&marked);
     for (size_t i = 0; i < gap_count; i++) {
         set_pairs(&gaps[i], &no_pair, 1);
     }
-    json_put_message(&json, NULL, message);
+    json_put_message(&json, nullptr, message);
     *buffer_extend(&marked, 1) = '\0';
     const char *rest = (const char *)marked.data;
     for (size_t i = 0; i < gap_count; i++) {
         const char *mark = strstr(rest, MARK);
-        CHECK(mark != NULL);
+        CHECK(mark != nullptr);
         buffer_append(out, rest, (size_t)(mark - rest));
         rest = mark + strlen(MARK);
         gaps[i].offset = out->bytes;
-        set_pairs(&gaps[i], NULL, 0);
+        set_pairs(&gaps[i], nullptr, 0);
     }
     buffer_append(out, rest, strlen(rest));
     buffer_fini(&marked);
@@ -251,7 +252,7 @@ void chunked_pack_put_pairs(struct cs_buffer *out,
     for (size_t i = 0; i < pairs->n_kvs; i++) {
         struct json json = json_over(out);
         *buffer_extend(out, 1) = is_first && i == 0 ? '[' : ',';
-        json_put_message(&json, NULL, &pairs->kvs[i]->base);
+        json_put_message(&json, nullptr, &pairs->kvs[i]->base);
     }
 }
 

@@ -53,13 +53,13 @@ static inline size_t measure_pair(const Pb__KeyValue *pair)
 /* The size of a pair with its tag and length, which even an empty pair has. */
 static size_t measure_field(const Pb__KeyValue *pair)
 {
-    size_t bytes = pair != NULL ? measure_pair(pair) : 0;
-    return pair != NULL ? measure_number((int64_t)(bytes | 1)) + bytes : 0;
+    size_t bytes = pair != nullptr ? measure_pair(pair) : 0;
+    return pair != nullptr ? measure_number((int64_t)(bytes | 1)) + bytes : 0;
 }
 
 static uint8_t *put_pair(uint8_t *to, unsigned field, const Pb__KeyValue *pair)
 {
-    if (pair == NULL) {
+    if (pair == nullptr) {
         return to;
     }
     to = put_length(to, field, measure_pair(pair));
@@ -75,7 +75,7 @@ static uint8_t *put_pair(uint8_t *to, unsigned field, const Pb__KeyValue *pair)
 static uint8_t *begin(struct cs_buffer *out, const Pb__Header *header, size_t pairs_bytes)
 {
     uint8_t *start = buffer_reserve(out, NUMBERS_BYTES_MAX + pairs_bytes);
-    if (header == NULL) {
+    if (header == nullptr) {
         return start;
     }
     uint8_t *to = put_number(start + 2, 1, (int64_t)header->cluster_id);
@@ -109,7 +109,7 @@ static size_t measure_event(const Pb__Event *event)
 static bool has_only_events(const Pb__WatchResponse *reply)
 {
     return !reply->created && !reply->canceled && reply->compact_revision == 0 &&
-           (reply->cancel_reason == NULL || reply->cancel_reason[0] == '\0');
+           (reply->cancel_reason == nullptr || reply->cancel_reason[0] == '\0');
 }
 
 static uint8_t *pack_events(struct cs_buffer *out, const Pb__WatchResponse *reply)
@@ -132,7 +132,7 @@ static uint8_t *pack_events(struct cs_buffer *out, const Pb__WatchResponse *repl
 /* False: the message has no fast path, and the caller must use protobuf-c. */
 bool fast_pack(struct cs_buffer *out, const ProtobufCMessage *message)
 {
-    const uint8_t *end = NULL;
+    const uint8_t *end = nullptr;
     if (message->descriptor == &pb__range_response__descriptor) {
         end = pack_range(out, (const Pb__RangeResponse *)message);
     } else if (message->descriptor == &pb__put_response__descriptor) {

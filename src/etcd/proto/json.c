@@ -131,8 +131,8 @@ static bool read_enum(const json_t *from, const ProtobufCEnumDescriptor *type, i
     if (is_text(from)) {
         const ProtobufCEnumValue *named =
             protobuf_c_enum_descriptor_get_value_by_name(type, json_string_value(from));
-        *out = named != NULL ? named->value : 0;
-        return named != NULL;
+        *out = named != nullptr ? named->value : 0;
+        return named != nullptr;
     }
     struct number number;
     if (read_number(from, &number) != NUMBER_EXACT || !fits_signed(number, INT32_MAX)) {
@@ -148,7 +148,7 @@ static bool read_enum(const json_t *from, const ProtobufCEnumDescriptor *type, i
 static bool read_base64(const json_t *from, struct arena *arena, ProtobufCBinaryData *out)
 {
     struct cs_view text = text_of(from);
-    struct cs_buffer decoded = {0};
+    struct cs_buffer decoded = {};
     uint8_t *digits = arena_copy(arena, text);
     size_t count = 0;
     for (size_t i = 0; i < text.bytes; i++) {
@@ -203,7 +203,7 @@ static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescript
             return field;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 // DEPTH_MAX ends the recursion. NOLINTBEGIN(misc-no-recursion)
@@ -244,7 +244,7 @@ static bool read_into(const struct reader *reader,
                       json_t *from,
                       uint8_t *to)
 {
-    union value value = {0};
+    union value value = {};
     bool is_valid = read_value(reader, field, from, &value);
     memcpy(to, &value, bytes_of(field));
     return is_valid;
@@ -277,12 +277,12 @@ static bool read_field(const struct reader *reader,
 static bool read_fields(const struct reader *reader, json_t *from, ProtobufCMessage *out)
 {
     bool is_valid = true;
-    for (void *at = json_object_iter(from); at != NULL && is_valid;
+    for (void *at = json_object_iter(from); at != nullptr && is_valid;
          at = json_object_iter_next(from, at)) {
         const ProtobufCFieldDescriptor *field =
             find_field(out->descriptor, json_object_iter_key(at));
         json_t *value = json_object_iter_value(at);
-        is_valid = field == NULL || json_is_null(value) ||
+        is_valid = field == nullptr || json_is_null(value) ||
                    read_field(reader, field, value, (uint8_t *)out);
     }
     return is_valid;
@@ -345,9 +345,9 @@ static json_t *parse(struct cs_view text, struct error *out_error)
     if (shape.depth > DEPTH_MAX || shape.brackets + shape.commas > PARTS_MAX) {
         (void)error_set(out_error, "the JSON has more than %d levels or %d parts",
                         DEPTH_MAX, PARTS_MAX);
-        return NULL;
+        return nullptr;
     }
-    struct cs_buffer quoted = {0};
+    struct cs_buffer quoted = {};
     quote_numbers(text, &quoted);
     const bool is_quoted = quoted.bytes > 0;
     text = is_quoted ? view_of_buffer(&quoted) : text;
@@ -358,15 +358,15 @@ static json_t *parse(struct cs_view text, struct error *out_error)
         return tree;
     }
     // jansson's text quotes the input, which may hold a password.
-    if (tree == NULL && is_quoted) {
+    if (tree == nullptr && is_quoted) {
         (void)error_set(out_error, "the JSON is malformed"); // the position has shifted
-    } else if (tree == NULL) {
+    } else if (tree == nullptr) {
         (void)error_set(out_error, "the JSON is malformed at byte %d", error.position);
     } else {
         (void)error_set(out_error, "a request must be a JSON object");
     }
     json_decref(tree);
-    return NULL;
+    return nullptr;
 }
 
 ProtobufCMessage *json_take_message(const ProtobufCMessageDescriptor *type,
@@ -382,9 +382,9 @@ ProtobufCMessage *json_take_message(const ProtobufCMessageDescriptor *type,
     struct cs_view first = view_of(text->data, json_first_bytes(*text));
     *text = view_of(text->data + first.bytes, text->bytes - first.bytes);
     json_t *tree = parse(first, out_error);
-    bool is_valid = tree != NULL && read_fields(&reader, tree, message);
+    bool is_valid = tree != nullptr && read_fields(&reader, tree, message);
     json_decref(tree);
-    return is_valid ? message : NULL;
+    return is_valid ? message : nullptr;
 }
 
 /* ---- output ------------------------------------------------------------------------ */
@@ -406,7 +406,7 @@ static bool is_set(const ProtobufCFieldDescriptor *field, const uint8_t *message
                0;
     }
     if (field->type == PROTOBUF_C_TYPE_STRING) {
-        return value.text != NULL && value.text[0] != '\0';
+        return value.text != nullptr && value.text[0] != '\0';
     }
     return field->type == PROTOBUF_C_TYPE_BYTES ? value.bytes.len > 0
                                                 : value.unsigned_number != 0;
@@ -418,7 +418,7 @@ static void put_enum(struct json *json,
                      int number)
 {
     const ProtobufCEnumValue *named = protobuf_c_enum_descriptor_get_value(type, number);
-    if (named != NULL) {
+    if (named != nullptr) {
         json_put_text(json, name, named->name);
     } else {
         json_put_i64(json, name, number);
@@ -461,7 +461,7 @@ static void put_repeated(struct json *json,
                          const uint8_t *message)
 {
     size_t count = 0;
-    const uint8_t *elements = NULL;
+    const uint8_t *elements = nullptr;
     memcpy(&count, message + field->quantifier_offset, sizeof count);
     memcpy((void *)&elements, message + field->offset, sizeof elements);
     if (count == 0) {
@@ -469,7 +469,7 @@ static void put_repeated(struct json *json,
     }
     json_open_array(json, field->name);
     for (size_t i = 0; i < count; i++) {
-        put_value(json, NULL, field, elements + i * bytes_of(field));
+        put_value(json, nullptr, field, elements + i * bytes_of(field));
     }
     json_close_array(json);
 }
@@ -480,7 +480,7 @@ void json_put_message(struct json *json,
 {
     const uint8_t *bytes = (const uint8_t *)message;
     json_open_object(json, name);
-    for (unsigned i = 0; message != NULL && i < message->descriptor->n_fields; i++) {
+    for (unsigned i = 0; message != nullptr && i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
         if (field->label == PROTOBUF_C_LABEL_REPEATED) {
             put_repeated(json, field, bytes);

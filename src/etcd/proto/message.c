@@ -20,7 +20,7 @@ static bool take_field(struct level *level, struct level *out_inner)
     struct cs_view *rest = &level->rest;
     uint64_t tag = 0;
     uint64_t bytes = 0;
-    *out_inner = (struct level){0};
+    *out_inner = (struct level){};
     if (!varint_take(rest, VARINT_32_BYTES, &tag) || tag >> 3 == 0) {
         return false;
     }
@@ -36,15 +36,15 @@ static bool take_field(struct level *level, struct level *out_inner)
     case WIRE_BYTES: {
         const ProtobufCFieldDescriptor *field =
             protobuf_c_message_descriptor_get_field(level->type, (unsigned)(tag >> 3));
-        if (field != NULL && field->type == PROTOBUF_C_TYPE_MESSAGE) {
+        if (field != nullptr && field->type == PROTOBUF_C_TYPE_MESSAGE) {
             out_inner->type = field->descriptor;
         }
         if (!varint_take(rest, VARINT_32_BYTES, &bytes)) {
             return false;
         }
         // protobuf-c would cut a name or a password short at a zero byte.
-        if (field != NULL && field->type == PROTOBUF_C_TYPE_STRING && bytes > 0 &&
-            bytes <= rest->bytes && memchr(rest->data, 0, (size_t)bytes) != NULL) {
+        if (field != nullptr && field->type == PROTOBUF_C_TYPE_STRING && bytes > 0 &&
+            bytes <= rest->bytes && memchr(rest->data, 0, (size_t)bytes) != nullptr) {
             return false;
         }
         break;
@@ -86,11 +86,11 @@ static bool scan(const ProtobufCMessageDescriptor *type,
             return error_set(out_error, "the message has more than %d fields",
                              MESSAGE_FIELDS_MAX);
         }
-        if (inner.type != NULL && depth == MESSAGE_DEPTH_MAX) {
+        if (inner.type != nullptr && depth == MESSAGE_DEPTH_MAX) {
             return error_set(out_error, "the message is nested more than %d levels deep",
                              MESSAGE_DEPTH_MAX);
         }
-        if (inner.type != NULL) {
+        if (inner.type != nullptr) {
             levels[depth++] = inner;
         }
     }
@@ -115,14 +115,14 @@ ProtobufCMessage *message_unpack(const ProtobufCMessageDescriptor *type,
                                  struct error *out_error)
 {
     if (!scan(type, bytes, out_error)) {
-        return NULL;
+        return nullptr;
     }
     ProtobufCAllocator allocator = {.alloc = allocate,
                                     .free = keep,
                                     .allocator_data = arena};
     ProtobufCMessage *message =
         protobuf_c_message_unpack(type, &allocator, bytes.bytes, bytes.data);
-    if (message == NULL) {
+    if (message == nullptr) {
         (void)refuse_bytes(type, out_error);
     }
     return message;

@@ -56,8 +56,8 @@ struct inproc *inproc_open(void *zmq_context, int poll, void *event_data)
 {
     void *socket =
         socket_dealer_open(zmq_context, CLIENT_INNER_ENDPOINT, poll, event_data);
-    if (socket == NULL) {
-        return NULL;
+    if (socket == nullptr) {
+        return nullptr;
     }
     struct inproc *inproc = alloc_bytes(sizeof *inproc);
     *inproc = (struct inproc){.socket = socket, .poll = poll};
@@ -75,8 +75,8 @@ struct inproc *inproc_open_stream(void *zmq_context, struct mux_stream *mux_stre
 void inproc_close(struct inproc **inproc)
 {
     struct inproc *closing = *inproc;
-    *inproc = NULL;
-    if (closing == NULL) {
+    *inproc = nullptr;
+    if (closing == nullptr) {
         return;
     }
     (void)inproc_flush(closing);
@@ -116,7 +116,7 @@ static uint32_t attach(struct inproc *inproc, const struct inproc_pending *pendi
     struct entry *entry = &inproc->entries[ticket];
     inproc->first_free = entry->next;
     *entry = (struct entry){.pending = *pending};
-    if (pending->tickets != NULL) {
+    if (pending->tickets != nullptr) {
         entry->next = *pending->tickets;
         *pending->tickets = ticket;
     }
@@ -131,7 +131,7 @@ static void detach(struct inproc *inproc, uint32_t ticket)
     const struct entry *entry = &inproc->entries[ticket];
     if (entry->previous != 0) {
         inproc->entries[entry->previous].next = entry->next;
-    } else if (entry->pending.tickets != NULL) {
+    } else if (entry->pending.tickets != nullptr) {
         *entry->pending.tickets = entry->next;
     }
     if (entry->next != 0) {
@@ -165,7 +165,7 @@ uint32_t inproc_count_abandoned(const struct inproc *inproc)
 
 static bool send_bytes(const struct inproc *inproc, struct cs_view bytes)
 {
-    if (inproc->mux_stream != NULL) {
+    if (inproc->mux_stream != nullptr) {
         return mux_stream_send(inproc->mux_stream, inproc->zmq_context,
                                CLIENT_INNER_ENDPOINT, bytes);
     }
@@ -184,14 +184,14 @@ static void send_queued(struct inproc *inproc)
         struct cs_view rest = bundle_open(bytes);
         bytes = bundle_take(&rest);
     }
-    if (queued->bytes > QUEUED_BYTES_MAX && inproc->mux_stream == NULL) {
+    if (queued->bytes > QUEUED_BYTES_MAX && inproc->mux_stream == nullptr) {
         inproc->has_failed |= !socket_send_buffer(inproc->socket, queued);
     } else if (inproc->queued_count > 0 && !send_bytes(inproc, bytes)) {
         inproc->has_failed = true;
     }
     inproc->queued_count = 0;
     queued->bytes = 0;
-    if (inproc->mux_stream != NULL) {
+    if (inproc->mux_stream != nullptr) {
         buffer_fini(queued);
     }
 }
@@ -251,7 +251,7 @@ bool inproc_flush(struct inproc *inproc)
 /* The next message of the socket. Empty: there is none. */
 static struct cs_view receive(struct inproc *inproc)
 {
-    if (inproc->received == NULL || inproc->received->reference_count > 1) {
+    if (inproc->received == nullptr || inproc->received->reference_count > 1) {
         inproc_free(&inproc->received);
         inproc->received = alloc_bytes(sizeof *inproc->received);
         inproc->received->reference_count = 1;
@@ -260,7 +260,7 @@ static struct cs_view receive(struct inproc *inproc)
     zmq_msg_t *content = &inproc->received->content;
     while (zmq_msg_recv(content, inproc->socket, ZMQ_DONTWAIT) < 0) {
         if (errno != EINTR) {
-            return view_of(NULL, 0);
+            return view_of(nullptr, 0);
         }
     }
     TSAN_TAKE_OVER(zmq_msg_data(content));
@@ -271,15 +271,15 @@ bool inproc_take(struct inproc *inproc,
                  struct response *out_response,
                  struct inproc_pending *out_pending)
 {
-    struct cs_view bytes = {0};
+    struct cs_view bytes = {};
     uint64_t id = 0;
     if (inproc->bundled.bytes == 0) {
-        bytes = inproc->mux_stream != NULL ? mux_stream_take(inproc->mux_stream, &id)
-                                           : receive(inproc);
+        bytes = inproc->mux_stream != nullptr ? mux_stream_take(inproc->mux_stream, &id)
+                                              : receive(inproc);
         if (bytes.bytes == 0) {
             return false;
         }
-        inproc->bundled = id == 0 ? bundle_open(bytes) : view_of(NULL, 0);
+        inproc->bundled = id == 0 ? bundle_open(bytes) : view_of(nullptr, 0);
     }
     if (inproc->bundled.bytes > 0) {
         bytes = bundle_take(&inproc->bundled);
@@ -311,16 +311,16 @@ struct cs_view inproc_packed(const struct inproc *inproc)
 
 struct inproc_message *inproc_keep(struct inproc *inproc)
 {
-    CHECK(inproc->mux_stream == NULL);
+    CHECK(inproc->mux_stream == nullptr);
     inproc->received->reference_count++;
     return inproc->received;
 }
 
 void inproc_free(struct inproc_message **message)
 {
-    if (*message != NULL && --(*message)->reference_count == 0) {
+    if (*message != nullptr && --(*message)->reference_count == 0) {
         (void)zmq_msg_close(&(*message)->content);
         free(*message);
     }
-    *message = NULL;
+    *message = nullptr;
 }

@@ -37,7 +37,7 @@ static uint16_t parse_weight(struct cs_view text)
 
 static uint16_t find_weight(struct cs_view parameters)
 {
-    struct cs_view parameter = {0};
+    struct cs_view parameter = {};
     while (text_take_part(&parameters, ';', &parameter)) {
         parameter = text_trim(parameter);
         if (text_starts_any_case(parameter, "q=")) {
@@ -60,9 +60,9 @@ static uint8_t find_match(struct cs_view range, int type)
 
 void accept_add(struct accept *accept, struct cs_view field)
 {
-    struct cs_view rest = {0};
+    struct cs_view rest = {};
     while (text_take_part(&field, ',', &rest)) {
-        struct cs_view range = {0};
+        struct cs_view range = {};
         if (!text_take_part(&rest, ';', &range)) {
             continue;
         }

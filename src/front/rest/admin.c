@@ -39,9 +39,9 @@ bool admin_serve_status(struct exchange *exchange)
     json_put_null(&json, "leader");
     json_put_text(&json, "version", exchange->shared->version);
     json_open_array(&json, "warnings");
-    json_put_text(&json, NULL, exchange->refusal.detail);
+    json_put_text(&json, nullptr, exchange->refusal.detail);
     json_close_array(&json);
-    struct error summary = {0};
+    struct error summary = {};
     (void)error_set(&summary, "%s is loading its data and cannot serve yet.",
                     exchange->labels.node);
     json_put_text(&json, "health", "down");
@@ -67,7 +67,7 @@ put_advertised(struct json *json, const struct settings_node *own, bool is_secur
 
 static void put_tags(struct json *json, const struct progress *progress)
 {
-    if (progress != NULL && progress->process_tag != 0) {
+    if (progress != nullptr && progress->process_tag != 0) {
         json_put_u64(json, "process_tag", progress->process_tag);
         json_put_u64(json, "cluster_tag",
                      endpoints_tag_of(atomic_load(&progress->cluster)));
@@ -89,13 +89,13 @@ bool admin_serve_live(struct exchange *exchange)
     json_put_text(&json, "http", own->http);
     json_put_text(&json, "client", own->client);
     json_put_text(&json, "client_secure",
-                  own->client_secure[0] != '\0' ? own->client_secure : NULL);
+                  own->client_secure[0] != '\0' ? own->client_secure : nullptr);
     put_advertised(&json, &exchange->shared->settings->own_written,
                    transport_is_https(settings));
     const struct progress *progress = exchange->shared->progress;
     put_tags(&json, progress);
     // No token exists yet, so the web page cannot learn this from the status.
-    if (progress != NULL && atomic_load(&progress->awaits_bootstrap)) {
+    if (progress != nullptr && atomic_load(&progress->awaits_bootstrap)) {
         json_put_bool(&json, "awaits_bootstrap", true);
     }
     return serve_close_json(exchange, &json);

@@ -41,7 +41,7 @@ static bool may_wait(struct exchange *exchange)
 {
     struct rest *rest = exchange->shared;
     const struct caller caller = credential_caller(&exchange->credential);
-    struct cs_view password = {0};
+    struct cs_view password = {};
     exchange->is_login = caller.kind == CREDENTIAL_PASSWORD;
     return exchange->is_login
                ? http_begin_login(exchange->request,
@@ -103,7 +103,7 @@ static bool verify(struct exchange *exchange)
     exchange->refusal = earlier;
     exchange->user = caller_user_of(response.result.value);
     exchange->has_response = had_response;
-    if (exchange->request->client->memo != NULL) {
+    if (exchange->request->client->memo != nullptr) {
         *exchange->request->client->memo = digest_credential(exchange);
     }
     return true;
@@ -115,7 +115,7 @@ static bool is_ordinary(const struct exchange *exchange)
     const struct http_request *request = exchange->request;
     const uint64_t *accepted = request->client->memo;
     if (exchange->credential.kind == CREDENTIAL_PASSWORD &&
-        (accepted == NULL || *accepted != digest_credential(exchange))) {
+        (accepted == nullptr || *accepted != digest_credential(exchange))) {
         return false;
     }
     return !request->is_stranger && !request->is_overdue && request->has_whole_body &&
@@ -184,7 +184,7 @@ static void warn_of_plain_token(struct exchange *exchange)
 {
     const struct refusal earlier = exchange->refusal;
     struct credential ignored;
-    struct refusal warning = {0};
+    struct refusal warning = {};
     if (!credential_read(exchange->request, SETTINGS_MIXED, &ignored, &warning)) {
         (void)refuse(&exchange->refusal, earlier.status, "%s; %s",
                      refusal_detail(&earlier), warning.detail);
@@ -199,11 +199,11 @@ bool auth_check_head(struct exchange *exchange)
     enum settings_security security = security_of(exchange);
     exchange->credential = credential_of(&anonymous);
     exchange->trust = needs_credential(exchange) ? TRUST_STRANGER : TRUST_KNOWN;
-    if (security == SETTINGS_SECURE && request->refusal != NULL && !request->is_tls) {
+    if (security == SETTINGS_SECURE && request->refusal != nullptr && !request->is_tls) {
         warn_of_plain_token(exchange);
     }
     // The server's refusal of a head is the same on every node.
-    if (request->refusal != NULL || is_health_check(exchange) || is_static(exchange)) {
+    if (request->refusal != nullptr || is_health_check(exchange) || is_static(exchange)) {
         return true;
     }
     if (security == SETTINGS_OPEN && !has_accounts(exchange) && !exchange->is_in_whoami) {
@@ -261,7 +261,7 @@ void auth_review_reply(struct exchange *exchange)
     // The page never sends Authorization. After a 401, the browser would forget the password that
     // it has sent there for a proxy.
     if (is_page && exchange->reply.status == status_http(CS_UNAUTHORIZED) &&
-        exchange->head.fields[HEAD_AUTHORIZATION].data != NULL) {
+        exchange->head.fields[HEAD_AUTHORIZATION].data != nullptr) {
         exchange->reply.status = status_http(CS_FORBIDDEN);
     }
 }

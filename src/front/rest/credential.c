@@ -26,8 +26,8 @@ find_cookie(const struct http_request *request, const char *prefix, struct cs_vi
 {
     for (size_t i = 0; i < request->field_count; i++) {
         struct cs_view rest = request->fields[i].value;
-        struct cs_view value = {0};
-        struct cs_view name = {0};
+        struct cs_view value = {};
+        struct cs_view name = {};
         bool has_cookies = text_equals_any_case(request->fields[i].name, "Cookie");
         while (has_cookies && text_take_part(&rest, ';', &value)) {
             value = text_trim(value);
@@ -37,14 +37,14 @@ find_cookie(const struct http_request *request, const char *prefix, struct cs_vi
             }
         }
     }
-    return view_of(NULL, 0);
+    return view_of(nullptr, 0);
 }
 
 static bool
 unmask(const struct http_request *request, struct cs_view field, struct cs_buffer *out)
 {
-    struct cs_view id = {0};
-    struct cs_buffer mask = {0};
+    struct cs_view id = {};
+    struct cs_buffer mask = {};
     bool is_valid =
         text_take_part(&field, ' ', &id) && json_decode_base64(field, out) &&
         json_decode_base64(find_cookie(request, "consens-mask-", id), &mask) &&
@@ -59,8 +59,8 @@ unmask(const struct http_request *request, struct cs_view field, struct cs_buffe
 // The caller frees out->text.
 static void find_source(const struct http_request *request, struct source *out)
 {
-    struct cs_view masked = {0};
-    *out = (struct source){0};
+    struct cs_view masked = {};
+    *out = (struct source){};
     for (size_t i = 0; i < request->field_count; i++) {
         const struct http_field *field = &request->fields[i];
         if (text_equals_any_case(field->name, "X-Consens-Masked")) {
@@ -95,7 +95,7 @@ static void find_source(const struct http_request *request, struct source *out)
 // The token of Basic credentials points into `decoded`.
 static struct authorization split(struct cs_view field, struct cs_buffer *decoded)
 {
-    struct cs_view scheme = {0};
+    struct cs_view scheme = {};
     struct cs_view rest = field;
     (void)text_take_part(&rest, ' ', &scheme);
     rest = text_trim(rest);
@@ -123,7 +123,7 @@ static struct authorization split(struct cs_view field, struct cs_buffer *decode
 
 static bool is_ours(struct cs_view field)
 {
-    struct cs_buffer decoded = {0};
+    struct cs_buffer decoded = {};
     bool has_token = split(field, &decoded).is_ours;
     buffer_fini(&decoded);
     return has_token;
@@ -132,16 +132,16 @@ static bool is_ours(struct cs_view field)
 static bool
 read_token(struct cs_view field, struct credential *out, struct refusal *refusal)
 {
-    struct cs_buffer decoded = {0};
+    struct cs_buffer decoded = {};
     struct error error;
     struct authorization found = split(field, &decoded);
     bool is_read =
-        found.problem == NULL && credential_set_token(found.token, out, &error);
+        found.problem == nullptr && credential_set_token(found.token, out, &error);
     out->is_ambient = decoded.bytes > 0;
     buffer_fini(&decoded);
     if (!is_read) {
         return refuse(refusal, CS_UNAUTHORIZED, "%s",
-                      found.problem != NULL ? found.problem : error.text);
+                      found.problem != nullptr ? found.problem : error.text);
     }
     return true;
 }
@@ -160,10 +160,10 @@ static bool read_source(const struct http_request *request,
                         struct credential *out,
                         struct refusal *refusal)
 {
-    if (source->problem != NULL) {
+    if (source->problem != nullptr) {
         return refuse(refusal, CS_UNAUTHORIZED, "%s", source->problem);
     }
-    const struct http_field *found = NULL;
+    const struct http_field *found = nullptr;
     size_t count = 0;
     for (size_t i = 0; i < source->count; i++) {
         const struct http_field *field = &source->fields[i];
@@ -172,8 +172,8 @@ static bool read_source(const struct http_request *request,
             found = security == SETTINGS_SECURE || is_ours(field->value) ? field : found;
         }
     }
-    if (found == NULL) {
-        return request->client_name.data == NULL ||
+    if (found == nullptr) {
+        return request->client_name.data == nullptr ||
                read_certificate(request->client_name, out, refusal);
     }
     if (!request->is_tls) {
@@ -202,7 +202,7 @@ bool credential_read(const struct http_request *request,
 
 static bool read_password(struct cs_view field, struct credential *out)
 {
-    struct cs_buffer decoded = {0};
+    struct cs_buffer decoded = {};
     const struct basic_credentials basic = password_read_basic(field, &decoded);
     size_t bytes =
         basic.is_valid ? password_pack(basic.name, basic.password, out->data) : 0;
@@ -217,7 +217,7 @@ static bool read_password(struct cs_view field, struct credential *out)
 
 static bool read_account(const struct source *source, struct credential *out)
 {
-    struct cs_view value = {0};
+    struct cs_view value = {};
     size_t count = 0;
     for (size_t i = 0; i < source->count; i++) {
         if (text_equals_any_case(source->fields[i].name, "Authorization")) {
@@ -250,8 +250,8 @@ bool credential_read_account(const struct http_request *request, struct credenti
 
 bool credential_check_query(struct cs_view query, struct refusal *refusal)
 {
-    struct cs_view value = {0};
-    struct cs_view name = {0};
+    struct cs_view value = {};
+    struct cs_view name = {};
     while (text_take_part(&query, '&', &value)) {
         (void)text_take_part(&value, '=', &name);
         if (token_has_prefix(name) ||

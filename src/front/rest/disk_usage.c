@@ -37,11 +37,11 @@ static atomic_uint running_count;
 static void write_log(struct cs_buffer *out, DIR *directory)
 {
     uint64_t bytes = 0;
-    const struct dirent *item = NULL;
+    const struct dirent *item = nullptr;
     // No other thread uses this stream, so readdir() is safe.
     // cppcheck-suppress readdirCalled
-    while ((item = readdir(directory)) != NULL) { // NOLINT(concurrency-mt-unsafe)
-        struct stat file = {0};
+    while ((item = readdir(directory)) != nullptr) { // NOLINT(concurrency-mt-unsafe)
+        struct stat file = {};
         bool is_log = strncmp(item->d_name, LOG_PREFIX, sizeof(LOG_PREFIX) - 1) == 0;
         if (is_log && fstatat(dirfd(directory), item->d_name, &file, 0) == 0) {
             bytes += (uint64_t)file.st_size;
@@ -52,14 +52,14 @@ static void write_log(struct cs_buffer *out, DIR *directory)
 
 static void write_disk(struct cs_buffer *out, const char *directory)
 {
-    struct statvfs disk = {0};
+    struct statvfs disk = {};
     if (statvfs(directory, &disk) == 0) {
         metric_write_gauge(out, "consens_disk_free_bytes",
                            "Free space on the disk of the data directory.",
                            (uint64_t)disk.f_bavail * disk.f_frsize);
     }
     DIR *stream = opendir(directory);
-    if (stream != NULL) {
+    if (stream != nullptr) {
         write_log(out, stream);
         (void)closedir(stream);
     }
@@ -83,14 +83,14 @@ static void *run(void *context)
     atomic_store(&usage->is_done, true);
     (void)eventfd_write(usage->done, 1);
     let_go(usage);
-    return NULL;
+    return nullptr;
 }
 
 struct disk_usage *disk_usage_start(const char *directory, int poll, void *event_data)
 {
     if (atomic_fetch_add(&running_count, 1) >= RUNNING_MAX || poll < 0) {
         (void)atomic_fetch_sub(&running_count, 1);
-        return NULL;
+        return nullptr;
     }
     size_t bytes = strlen(directory) + 1;
     struct disk_usage *usage = alloc_zeroed(1, sizeof *usage + bytes);
@@ -100,13 +100,13 @@ struct disk_usage *disk_usage_start(const char *directory, int poll, void *event
     usage->poll = poll;
     usage->deadline_ms = clock_now_ms() + PATIENCE_MS;
     struct epoll_event event = {.events = EPOLLIN | EPOLLONESHOT, .data.ptr = event_data};
-    pthread_t thread = {0};
+    pthread_t thread = {};
     if (epoll_ctl(poll, EPOLL_CTL_ADD, usage->done, &event) != 0 ||
-        pthread_create(&thread, NULL, run, usage) != 0) {
+        pthread_create(&thread, nullptr, run, usage) != 0) {
         (void)atomic_fetch_sub(&running_count, 1);
         (void)close(usage->done);
         free(usage);
-        return NULL;
+        return nullptr;
     }
     (void)pthread_detach(thread);
     return usage;
@@ -123,9 +123,9 @@ bool disk_usage_take(const struct disk_usage *usage, struct cs_buffer *out)
 
 void disk_usage_release(struct disk_usage **usage)
 {
-    if (*usage != NULL) {
-        (void)epoll_ctl((*usage)->poll, EPOLL_CTL_DEL, (*usage)->done, NULL);
+    if (*usage != nullptr) {
+        (void)epoll_ctl((*usage)->poll, EPOLL_CTL_DEL, (*usage)->done, nullptr);
         let_go(*usage);
-        *usage = NULL;
+        *usage = nullptr;
     }
 }

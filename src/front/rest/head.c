@@ -43,7 +43,7 @@ bool head_read(const struct http_request *request,
                struct head *head,
                struct refusal *refusal)
 {
-    struct cs_view unknown = {0};
+    struct cs_view unknown = {};
     size_t bytes = 0; // of the fields, without those that may be long
     head->host = host_head_of(request);
     for (size_t i = 0; i < request->field_count; i++) {
@@ -58,7 +58,7 @@ bool head_read(const struct http_request *request,
                 text_starts_any_case(field->name, "Consens-") ? field->name : unknown;
             continue;
         }
-        if (head->fields[rule].data != NULL && !rules[rule].may_repeat) {
+        if (head->fields[rule].data != nullptr && !rules[rule].may_repeat) {
             return refuse_and_close(refusal, CS_MALFORMED, "the header %s is given twice",
                                     rules[rule].name);
         }
@@ -67,7 +67,7 @@ bool head_read(const struct http_request *request,
             accept_add(&head->accept, field->value);
         }
     }
-    if (request->refusal != NULL) {
+    if (request->refusal != nullptr) {
         *refusal = *request->refusal;
         return false;
     }
@@ -79,7 +79,7 @@ bool head_read(const struct http_request *request,
             "the header fields have %zu bytes, more than the limit of %d", bytes,
             HTTP_FIELDS_BYTES_MAX);
     }
-    if (unknown.data != NULL) {
+    if (unknown.data != nullptr) {
         char shown[TEXT_SHOWN_BYTES];
         text_show(unknown, shown);
         return refuse(refusal, CS_MALFORMED,

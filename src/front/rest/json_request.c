@@ -80,21 +80,21 @@ static const char *name_of(const struct route *route, int field)
         return op_takes(operation, TAKES_PREFIX) || operation == OP_ADD ? "prefix"
                                                                         : "key";
     case FIELD_VALUE:
-        return op_takes(operation, TAKES_VALUE) ? "value" : NULL;
+        return op_takes(operation, TAKES_VALUE) ? "value" : nullptr;
     case FIELD_BY:
-        return op_takes(operation, TAKES_AMOUNT) ? "by" : NULL;
+        return op_takes(operation, TAKES_AMOUNT) ? "by" : nullptr;
     case FIELD_TOKEN:
-        return route->lock == ROUTE_HOLDS_LOCK ? "token" : NULL;
+        return route->lock == ROUTE_HOLDS_LOCK ? "token" : nullptr;
     default:
         return offers(route, (enum option_id)field)
                    ? option_row_of((enum option_id)field)->word
-                   : NULL;
+                   : nullptr;
     }
 }
 
 static bool refuse_unknown(const struct parser *parser, struct cs_view name)
 {
-    struct error names = {0};
+    struct error names = {};
     char shown[TEXT_SHOWN_BYTES];
     if (view_begins_with(name, view_of_text("wait")) ||
         view_begins_with(name, view_of_text("timeout"))) {
@@ -103,7 +103,7 @@ static bool refuse_unknown(const struct parser *parser, struct cs_view name)
     }
     for (int i = 0; i < FIELDS; i++) {
         const char *known = name_of(parser->route, (FIELD_KEY + i) % FIELDS);
-        if (known != NULL) {
+        if (known != nullptr) {
             error_add(&names, ", %s", known);
         }
     }
@@ -125,7 +125,7 @@ static bool expect(const struct parser *parser, int field, const char *hint)
 
 static struct option_value take_fence(struct reader *reader)
 {
-    struct option_value fence = {0};
+    struct option_value fence = {};
     bool has_both = reader_take_map(reader, 2) == 2;
     for (int i = 0; i < 2 && has_both; i++) { // the parser has rejected duplicate names
         struct cs_view name = reader_take_bytes(reader, SIZE_MAX);
@@ -208,7 +208,7 @@ static bool read_member(struct parser *parser)
     struct cs_view name = reader_take_bytes(&parser->reader, SIZE_MAX);
     for (int field = 0; field < FIELDS; field++) {
         const char *known = name_of(parser->route, field);
-        if (known != NULL && view_is_text(name, known)) {
+        if (known != nullptr && view_is_text(name, known)) {
             return reader_take_nil(&parser->reader) || read_field(parser, field);
         }
     }
@@ -220,7 +220,7 @@ static bool read_member(struct parser *parser)
 static bool require(const struct parser *parser, int field)
 {
     const char *name = name_of(parser->route, field);
-    return name == NULL || parser->is_given[field] ||
+    return name == nullptr || parser->is_given[field] ||
            refuse(parser->refusal, CS_MALFORMED, "the field %s is missing", name);
 }
 

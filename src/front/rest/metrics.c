@@ -9,7 +9,7 @@
 
 static void write_version(struct cs_buffer *out, const struct rest *shared)
 {
-    const struct metric_label version[] = {{"version", shared->version}, {0}};
+    const struct metric_label version[] = {{"version", shared->version}, {}};
     struct metric info =
         metric_of(out, "gauge", "consens_build_info", "1, with the release as a label.");
     metric_add(&info, version, 1);
@@ -22,7 +22,7 @@ static void write_refusals(struct cs_buffer *out, struct rest *shared)
                   "HTTP requests refused without a response from the engine, by code.");
     for (uint32_t status = 0; status < CS_STATUS_COUNT; status++) {
         const struct metric_label code[] = {{"code", status_word((enum cs_status)status)},
-                                            {0}};
+                                            {}};
         uint64_t count = atomic_load(&shared->refusals[status]);
         if (count > 0) {
             metric_add(&refusals, code, count);
@@ -72,7 +72,7 @@ static bool write_all(struct exchange *exchange)
 bool metrics_serve(struct exchange *exchange)
 {
     struct rest_session *session = exchange->session;
-    if (exchange->disk_usage == NULL) {
+    if (exchange->disk_usage == nullptr) {
         if (!write_all(exchange)) {
             return false;
         }
@@ -80,7 +80,7 @@ bool metrics_serve(struct exchange *exchange)
             disk_usage_start(exchange->shared->settings->data_directory, session->poll,
                              session->event_data);
     }
-    if (exchange->disk_usage != NULL &&
+    if (exchange->disk_usage != nullptr &&
         !disk_usage_take(exchange->disk_usage, &exchange->body)) {
         session->surveying = exchange;
         exchange->is_waiting = true;

@@ -34,7 +34,7 @@ static const struct parameter {
     [PARAMETER_NODE] = {"node", NO_HEADER, TAKES_NOTHING},
     [PARAMETER_PREFIX] = {"prefix", NO_HEADER, TAKES_END},
 #define COLUMN_HTTP(name, header, takes) name, header, takes
-#define COLUMN_NO_HTTP                   NULL, NO_HEADER, 0
+#define COLUMN_NO_HTTP                   nullptr, NO_HEADER, 0
 #define X(NAME, word, takes, form, min, max, storage, http, cli)                         \
     [OPTION_##NAME] = {COLUMN_##http},
     REQUEST_OPTIONS(X)
@@ -113,19 +113,19 @@ static bool decode_hex(struct options *options, struct cs_view *value)
 
 static bool refuse_unknown(const struct parser *parser, struct cs_view name)
 {
-    struct error names = {0};
+    struct error names = {};
     for (uint32_t operation = 0; operation < OP_NUMBERS; operation++) {
         const char *selector = route_selector(operation);
-        if (selector != NULL && view_is_text(name, selector)) {
+        if (selector != nullptr && view_is_text(name, selector)) {
             return refuse_misplaced(parser, selector);
         }
-        if (selector != NULL) {
+        if (selector != nullptr) {
             error_add(&names, ", %s", selector);
         }
     }
     for (int id = 0; id < PARAMETER_SELECTOR; id++) {
         // The names of all options would not fit into the message.
-        if (TABLE[id].name != NULL &&
+        if (TABLE[id].name != nullptr &&
             (id >= OPTION_COUNT || applies(parser, (enum option_id)id))) {
             error_add(&names, ", %s", TABLE[id].name);
         }
@@ -144,20 +144,20 @@ static bool has_ambiguous_key(int id, struct cs_view encoded)
                   id == OPTION_DELIMITER || id == OPTION_OWNER || id == OPTION_OWNED_BY ||
                   id == OPTION_FENCE;
     return is_key && encoded.bytes > 0 &&
-           memchr(encoded.data, '+', encoded.bytes) != NULL;
+           memchr(encoded.data, '+', encoded.bytes) != nullptr;
 }
 
 static bool collect_parameter(struct parser *parser, struct cs_view value)
 {
-    struct cs_view name = {0};
+    struct cs_view name = {};
     (void)text_take_part(&value, '=', &name);
     for (int id = 0; id < PARAMETERS; id++) {
         const char *known = name_of(parser, id);
-        bool is_hex = HEX_NAMES[id] != NULL && view_is_text(name, HEX_NAMES[id]);
-        if (known == NULL || !(is_hex || view_is_text(name, known))) {
+        bool is_hex = HEX_NAMES[id] != nullptr && view_is_text(name, HEX_NAMES[id]);
+        if (known == nullptr || !(is_hex || view_is_text(name, known))) {
             continue;
         }
-        if (parser->values[id].data != NULL) {
+        if (parser->values[id].data != nullptr) {
             return refuse(parser->refusal, CS_MALFORMED, "the option %s is given twice",
                           known);
         }
@@ -193,7 +193,7 @@ static bool collect(struct parser *parser, const struct head *head, struct cs_vi
             parser->values[id] = head->fields[TABLE[id].header];
         }
     }
-    struct cs_view part = {0};
+    struct cs_view part = {};
     while (text_take_part(&query, '&', &part)) {
         if (part.bytes > 0 && !collect_parameter(parser, part)) {
             return false;
@@ -253,7 +253,7 @@ static bool read_option(struct parser *parser, enum option_id id)
     if (!applies(parser, id)) {
         return refuse_misplaced(parser, TABLE[id].name);
     }
-    struct option_value value = {0};
+    struct option_value value = {};
     return (parse_value(parser, id, &value) &&
             option_set(id, value, &parser->options->request)) ||
            refuse_value(parser, (int)id,
@@ -279,7 +279,7 @@ bool options_parse_amount(struct cs_view text, int64_t *out_amount)
 static bool check_json_form(const struct parser *parser)
 {
     for (int id = 0; id < PARAMETERS && parser->route->kind == ROUTE_JSON; id++) {
-        if (parser->values[id].data != NULL && id != OPTION_TIMEOUT &&
+        if (parser->values[id].data != nullptr && id != OPTION_TIMEOUT &&
             id != OPTION_WAIT && id != OPTION_ONCE) {
             return refuse(parser->refusal, CS_MALFORMED,
                           "the option %s belongs in the JSON body: only timeout, wait "
@@ -294,7 +294,7 @@ static bool check_json_form(const struct parser *parser)
 static bool read_selector(const struct parser *parser)
 {
     struct cs_view text = parser->values[PARAMETER_SELECTOR];
-    if (text.data == NULL) {
+    if (text.data == nullptr) {
         return true;
     }
     if (!op_takes(parser->route->operation, TAKES_AMOUNT)) {
@@ -309,11 +309,11 @@ static bool read_prefix(const struct parser *parser)
 {
     struct cs_view prefix = parser->values[PARAMETER_PREFIX];
     parser->options->prefix = prefix;
-    if (prefix.data != NULL &&
+    if (prefix.data != nullptr &&
         !op_takes(parser->route->operation, TABLE[PARAMETER_PREFIX].takes)) {
         return refuse_misplaced(parser, TABLE[PARAMETER_PREFIX].name);
     }
-    if (prefix.data != NULL && prefix.bytes == 0 &&
+    if (prefix.data != nullptr && prefix.bytes == 0 &&
         op_is_write(parser->route->operation)) {
         return refuse(
             parser->refusal, CS_MALFORMED,
@@ -328,7 +328,7 @@ static bool read_to(const struct parser *parser)
     struct cs_view to = parser->values[PARAMETER_TO];
     parser->options->to = to;
     if (parser->route->kind != ROUTE_LEADER) {
-        return to.data == NULL ||
+        return to.data == nullptr ||
                refuse(parser->refusal, CS_MALFORMED, "only /-/leader has the option to");
     }
     return (to.bytes > 0 && to.bytes <= OPTIONS_NAME_BYTES_MAX) ||
@@ -353,7 +353,7 @@ static bool read_destination(const struct parser *parser)
 /* A browser that reconnects repeats its URL, and adds the id of the last event that it received. */
 static bool read_last_event(const struct parser *parser, struct cs_view id)
 {
-    struct option_value since = {0};
+    struct option_value since = {};
     if (id.bytes == 0 || !option_applies(OPTION_SINCE, parser->route->operation)) {
         return true;
     }
@@ -435,7 +435,7 @@ static bool read_conditions(const struct parser *parser)
                (!is_conditional_write || set_write_condition(parser));
     }
     // Other responses have no entity tag, so an If-None-Match with a list of tags always holds.
-    if (parser->values[PARAMETER_IF_MATCH].data != NULL) {
+    if (parser->values[PARAMETER_IF_MATCH].data != nullptr) {
         return refuse_misplaced(parser, TABLE[PARAMETER_IF_MATCH].name);
     }
     return !view_is_text(parser->values[PARAMETER_IF_NONE_MATCH], "*") ||
@@ -459,22 +459,22 @@ bool options_read(const struct route *route,
     if (!collect(&parser, head, query) || !check_json_form(&parser)) {
         return false;
     }
-    if (head->fields[HEAD_CONTENT_RANGE].data != NULL &&
+    if (head->fields[HEAD_CONTENT_RANGE].data != nullptr &&
         op_takes(route->operation, TAKES_VALUE)) {
         return refuse(refusal, CS_MALFORMED,
                       "Content-Range is not supported: send the whole value");
     }
-    if (head->fields[HEAD_IF_UNMODIFIED_SINCE].data != NULL &&
+    if (head->fields[HEAD_IF_UNMODIFIED_SINCE].data != nullptr &&
         op_has_effect(route->operation)) {
         return refuse(refusal, CS_MALFORMED,
                       "If-Unmodified-Since is not supported: use If-Match with the ETag");
     }
     for (enum option_id id = 0; id < OPTION_COUNT; id++) {
-        if (parser.values[id].data != NULL && !read_option(&parser, id)) {
+        if (parser.values[id].data != nullptr && !read_option(&parser, id)) {
             return false;
         }
     }
-    out_options->has_limit = parser.values[OPTION_LIMIT].data != NULL;
+    out_options->has_limit = parser.values[OPTION_LIMIT].data != nullptr;
     return read_selector(&parser) && read_prefix(&parser) && read_to(&parser) &&
            read_destination(&parser) &&
            read_last_event(&parser, head->fields[HEAD_LAST_EVENT_ID]) &&

@@ -9,7 +9,7 @@ static void put_encoded(struct cs_buffer *out, struct cs_view text, const char *
         uint8_t byte = text.data[i];
         bool is_plain = (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') ||
                         (byte >= '0' && byte <= '9') ||
-                        (byte != 0 && strchr(plain, byte) != NULL);
+                        (byte != 0 && strchr(plain, byte) != nullptr);
         const char escape[] = {'%', hex[byte >> 4], hex[byte & 15]};
         buffer_append(out, is_plain ? (const void *)&byte : escape, is_plain ? 1 : 3);
     }
@@ -30,7 +30,7 @@ static bool is_dots(struct cs_view part)
 static bool is_rewritten(struct cs_view text)
 {
     struct cs_view rest = text;
-    struct cs_view part = {0};
+    struct cs_view part = {};
     bool is_changed = text.bytes >= 2 && memcmp(text.data, "-/", 2) == 0;
     while (!is_changed && text_take_part(&rest, '/', &part)) {
         is_changed = part.bytes == 0 || is_dots(part);

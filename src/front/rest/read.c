@@ -68,7 +68,7 @@ bool read_call(struct exchange *exchange,
 static struct cs_view find_last_key(struct cs_view items)
 {
     struct response_item item;
-    struct cs_view last = {0};
+    struct cs_view last = {};
     while (response_item_take(&items, &item)) {
         last = item.key;
     }
@@ -101,7 +101,7 @@ static bool count_items(struct exchange *exchange, struct request *request)
         options->request.timeout_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 1;
     } while (response.has_more && !options->has_limit && !listing->counts);
     exchange->labels.has_count = true;
-    serve_put_body(exchange, CONTENT_NONE, view_of(NULL, 0));
+    serve_put_body(exchange, CONTENT_NONE, view_of(nullptr, 0));
     return true;
 }
 
@@ -141,7 +141,7 @@ static void link_next_page(struct exchange *exchange, const struct response *pag
     struct cs_view path =
         view_of(route->key, route->key_bytes - exchange->options.prefix.bytes);
     struct cs_view query = exchange->request->query;
-    struct cs_view part = {0};
+    struct cs_view part = {};
     bool is_plain = paths_is_plain_prefix(path);
     next->bytes = 0;
     paths_put_prefix(next, is_plain ? path : view_of(route->key, route->key_bytes));

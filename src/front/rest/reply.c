@@ -19,7 +19,7 @@
 #define UNBUFFERED "X-Accel-Buffering: no\r\n"
 
 static const char *const content_fields[] = {
-    [CONTENT_NONE] = NULL,
+    [CONTENT_NONE] = nullptr,
     [CONTENT_TEXT] = TYPE("text/plain; charset=utf-8"),
     [CONTENT_VALUE] = TYPE("application/octet-stream"),
     [CONTENT_JSON] = TYPE("application/json"),

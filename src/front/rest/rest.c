@@ -29,7 +29,7 @@ struct rest *rest_new(void *zmq_context,
 void rest_destroy(struct rest **rest)
 {
     free(*rest);
-    *rest = NULL;
+    *rest = nullptr;
 }
 
 static bool check_request(struct exchange *exchange)
@@ -62,7 +62,7 @@ static void *begin(void *session, const struct http_request *request)
     struct exchange *exchange = rest_session_begin(session, request);
     exchange->labels = reply_node_labels(exchange->shared->settings);
     exchange->is_refused = !check_request(exchange);
-    if (request->refusal != NULL && request->refusal->status == CS_METHOD) {
+    if (request->refusal != nullptr && request->refusal->status == CS_METHOD) {
         (void)route_refuse_method(request->method, &exchange->refusal);
     }
     return exchange;
@@ -163,7 +163,7 @@ static bool dispatch(struct exchange *exchange)
         break;
     }
     exchange->labels.allow = exchange->route.allow;
-    serve_put_body(exchange, CONTENT_TEXT, view_of(NULL, 0));
+    serve_put_body(exchange, CONTENT_TEXT, view_of(nullptr, 0));
     return true;
 }
 
@@ -192,9 +192,9 @@ static const struct http_reply *respond(void *state)
 {
     struct exchange *exchange = state;
     if (!rest_session_resume(exchange)) {
-        return NULL;
+        return nullptr;
     }
-    if (!exchange->is_refused && exchange->request->refusal != NULL) {
+    if (!exchange->is_refused && exchange->request->refusal != nullptr) {
         exchange->refusal = *exchange->request->refusal;
         exchange->is_refused = true;
     }
@@ -205,7 +205,7 @@ static const struct http_reply *respond(void *state)
         auth_review_refusal(exchange);
     }
     if (exchange->is_waiting) {
-        return NULL;
+        return nullptr;
     }
     if (exchange->is_refused) {
         // Behind a load balancer, only a new connection reaches another node (H4).

@@ -36,7 +36,7 @@ void rest_session_close(void *state)
 {
     struct rest_session *session = state;
     inproc_close(&session->inproc);
-    while (session->spare != NULL) {
+    while (session->spare != nullptr) {
         struct exchange *exchange = session->spare;
         session->spare = exchange->next_spare;
         free_buffers(exchange, 0);
@@ -57,8 +57,9 @@ static void receive_all(struct rest_session *session)
     struct inproc_pending pending;
     while (inproc_take(session->inproc, &response, &pending)) {
         struct exchange *exchange = pending.owner;
-        if (exchange != NULL) {
-            exchange->labels.leader = view_of(NULL, 0); // points into the last response
+        if (exchange != nullptr) {
+            exchange->labels.leader =
+                view_of(nullptr, 0); // points into the last response
             inproc_free(&exchange->call.message);
             exchange->call.message = inproc_keep(session->inproc);
             exchange->call.response = response;
@@ -76,10 +77,10 @@ static void receive_all(struct rest_session *session)
 bool rest_session_advance(void *state, bool has_event)
 {
     struct rest_session *session = state;
-    if (has_event && session->surveying != NULL) {
+    if (has_event && session->surveying != nullptr) {
         wake(session->surveying);
     }
-    if (session->inproc != NULL && (has_event || session->may_have_input)) {
+    if (session->inproc != nullptr && (has_event || session->may_have_input)) {
         // If the engine has stopped, the calls time out.
         (void)inproc_flush(session->inproc);
         receive_all(session);
@@ -94,8 +95,8 @@ struct exchange *rest_session_begin(struct rest_session *session,
                                     const struct http_request *request)
 {
     struct exchange *exchange = session->spare;
-    size_t kept_bytes = exchange != NULL ? offsetof(struct exchange, request) : 0;
-    if (exchange != NULL) {
+    size_t kept_bytes = exchange != nullptr ? offsetof(struct exchange, request) : 0;
+    if (exchange != nullptr) {
         session->spare = exchange->next_spare;
         session->spare_count--;
     } else {
@@ -115,11 +116,11 @@ bool rest_session_send(struct exchange *exchange, struct request *request)
 {
     struct rest_session *session = exchange->session;
     struct rest_call *call = &exchange->call;
-    if (session->inproc == NULL) {
+    if (session->inproc == nullptr) {
         session->inproc =
             inproc_open(session->shared->zmq_context, session->poll, session->event_data);
     }
-    if (session->inproc == NULL) {
+    if (session->inproc == nullptr) {
         (void)limit_count_refusal(RESOURCE_REQUESTS);
         return refuse(&exchange->refusal, CS_OVERLOADED,
                       "this node has run out of sockets: try again, or use another node");
@@ -188,7 +189,7 @@ void rest_session_end(struct exchange *exchange)
     struct rest_session *session = exchange->session;
     maybe_abandon(exchange);
     inproc_free(&exchange->call.message);
-    session->surveying = session->surveying == exchange ? NULL : session->surveying;
+    session->surveying = session->surveying == exchange ? nullptr : session->surveying;
     if (session->spare_count == SPARE_MAX) {
         free_buffers(exchange, 0);
         free(exchange);

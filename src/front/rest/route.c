@@ -25,7 +25,7 @@ static const struct rule {
     const char *selector; // a query parameter that must be present; NULL: none
 } RULES[OP_NUMBERS] = {
 #define COLUMN_HTTP(method, targets, selector) method, targets, selector
-#define COLUMN_NO_HTTP                         NULL, 0, NULL
+#define COLUMN_NO_HTTP                         nullptr, 0, nullptr
 #define X(NAME, name, number, level, kind, right, takes, returns, state, http, ...)      \
     [OP_##NAME] = {COLUMN_##http},
     OPS(X)
@@ -96,7 +96,7 @@ static struct cs_view after(struct cs_view path, const char *prefix)
 static bool refuse_page(struct cs_view path, struct refusal *refusal)
 {
     char shown[TEXT_SHOWN_BYTES];
-    struct error pages = {0};
+    struct error pages = {};
     text_show(path, shown);
     for (size_t i = 0; i < PAGE_COUNT; i++) {
         error_add(&pages, ", %s", PAGES[i].path);
@@ -111,7 +111,7 @@ static bool refuse_page(struct cs_view path, struct refusal *refusal)
 static bool find_asset(struct cs_view path, struct route *route)
 {
     path = view_is_text(path, UI_PREFIX) ? view_of_text(UI_PREFIX "index.html") : path;
-    for (const struct asset *asset = assets; asset->path != NULL; asset++) {
+    for (const struct asset *asset = assets; asset->path != nullptr; asset++) {
         if (view_is_text(path, asset->path)) {
             route->kind = ROUTE_ASSET;
             route->allow = SERVER_METHODS;
@@ -180,7 +180,7 @@ find_hex_key(struct cs_view path, struct route *route, struct refusal *refusal)
 
 static bool find_verb(struct cs_view path, struct route *route, struct refusal *refusal)
 {
-    struct error words = {0};
+    struct error words = {};
     for (size_t i = 0; i < VERB_COUNT; i++) {
         if (view_is_text(after(path, JSON_PREFIX), VERBS[i].word)) {
             route->kind = ROUTE_JSON;
@@ -220,7 +220,7 @@ static bool find_member(struct cs_view path, struct route *route, struct refusal
     const struct cs_view rest = after(path, MEMBERS_PREFIX);
     const uint8_t *slash = memchr(rest.data, '/', rest.bytes);
     struct cs_view name =
-        view_of(rest.data, slash != NULL ? (size_t)(slash - rest.data) : rest.bytes);
+        view_of(rest.data, slash != nullptr ? (size_t)(slash - rest.data) : rest.bytes);
     struct cs_view verb = view_of(rest.data + name.bytes, rest.bytes - name.bytes);
     route->kind = ROUTE_MEMBER;
     route->allow = verb.bytes == 0 ? MEMBER_METHODS : POST_METHODS;
@@ -293,7 +293,7 @@ refuse_method(const struct route *route, struct cs_view method, struct refusal *
 
 static bool refuse_post(struct refusal *refusal)
 {
-    struct error selectors = {0};
+    struct error selectors = {};
     for (const struct rule *rule = RULES; rule < RULES + OP_NUMBERS; rule++) {
         if ((rule->targets & ON_KEY) != 0 && strcmp(rule->method, "POST") == 0 &&
             rule != &RULES[OP_ERASE]) { // advice must not destroy data
@@ -319,7 +319,7 @@ static bool refuse_operation(const struct route *route,
                       "ends in '/' is reached through /-/kv/)");
     }
     if (view_is_text(method, "DELETE")) {
-        refusal->allow = NULL;
+        refusal->allow = nullptr;
         return refuse(
             refusal, CS_MALFORMED,
             "this path is a key prefix: add ?recurse to delete all keys with it (a key "
@@ -332,7 +332,7 @@ static bool refuse_operation(const struct route *route,
 static bool has_method(const struct rule *rule, struct cs_view method)
 {
     return view_is_text(method, rule->method) ||
-           (view_is_text(method, "HEAD") && rule->selector == NULL &&
+           (view_is_text(method, "HEAD") && rule->selector == nullptr &&
             strcmp(rule->method, "GET") == 0);
 }
 
@@ -346,7 +346,7 @@ find_operation(enum op_target target, struct cs_view method, struct cs_view quer
         if ((rule->targets & target) == 0 || !has_method(rule, method)) {
             continue;
         }
-        if (rule->selector == NULL) {
+        if (rule->selector == nullptr) {
             found = operation;
         } else if (text_has_option(query, rule->selector)) {
             return operation;

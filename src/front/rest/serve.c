@@ -137,7 +137,7 @@ static void begin_call(struct exchange *exchange, struct request *request)
     }
     request->timeout_ms = exchange->options.request.timeout_ms;
     request->wants_leader = true;
-    if (exchange->request->no_wait != NULL && request->wait_ms > 0) {
+    if (exchange->request->no_wait != nullptr && request->wait_ms > 0) {
         request->wait_ms = 1; // it still may not pass those that wait for its key
     }
     request->caller = credential_caller(&exchange->credential);
@@ -154,7 +154,7 @@ static bool end_call(struct exchange *exchange, uint32_t operation)
     bool may_be_applied = op_is_write(operation) &&
                           (!call->has_response ||
                            status_applied(call->response.result.status) != CS_APPLIED_NO);
-    if (exchange->request->distrust != NULL && !may_be_applied) {
+    if (exchange->request->distrust != nullptr && !may_be_applied) {
         exchange->refusal = *exchange->request->distrust;
         exchange->trust = TRUST_STRANGER;
         return false;
@@ -199,7 +199,7 @@ bool serve_call(struct exchange *exchange,
     } else if (exchange->trust == TRUST_UNCHECKED && response_proves_credential(status)) {
         exchange->trust = TRUST_KNOWN;
     }
-    if (exchange->request->no_wait != NULL && status == CS_PRECONDITION) {
+    if (exchange->request->no_wait != nullptr && status == CS_PRECONDITION) {
         exchange->refusal = *exchange->request->no_wait;
         return false;
     }

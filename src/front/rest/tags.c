@@ -22,12 +22,12 @@ static bool take_tag(struct cs_view *list, bool is_query, struct tag *out_tag)
         return is_query && text_parse_u64(out_tag->text, &ignored);
     }
     rest = view_of(rest.data + 1, rest.bytes - 1);
-    const uint8_t *end = rest.bytes == 0 ? NULL : memchr(rest.data, '"', rest.bytes);
-    if (end == NULL) {
+    const uint8_t *end = rest.bytes == 0 ? nullptr : memchr(rest.data, '"', rest.bytes);
+    if (end == nullptr) {
         return false;
     }
     out_tag->text = view_of(rest.data, (size_t)(end - rest.data));
-    struct cs_view gap = {0};
+    struct cs_view gap = {};
     *list = view_of(end + 1, rest.bytes - out_tag->text.bytes - 1);
     return !text_take_part(list, ',', &gap) || text_trim(gap).bytes == 0;
 }
@@ -35,7 +35,7 @@ static bool take_tag(struct cs_view *list, bool is_query, struct tag *out_tag)
 // Skips white space and empty elements. False: nothing is left.
 static bool skip_separators(struct cs_view *list)
 {
-    struct cs_view gap = {0};
+    struct cs_view gap = {};
     while (list->bytes > 0) {
         struct cs_view rest = *list;
         (void)text_take_part(&rest, ',', &gap);
@@ -65,15 +65,15 @@ static bool keep_tag(const struct tag *tag, bool is_strong, struct tags *tags)
 
 bool tags_read(struct cs_view list, bool is_query, bool is_strong, struct tags *out_tags)
 {
-    out_tags->are_given = list.data != NULL;
-    if (list.data == NULL) {
+    out_tags->are_given = list.data != nullptr;
+    if (list.data == nullptr) {
         return true;
     }
     if (view_is_text(list, "*")) {
         out_tags->is_any = true;
         return true;
     }
-    struct tag tag = {0};
+    struct tag tag = {};
     bool is_valid = skip_separators(&list); // a list has at least one tag
     while (is_valid && list.bytes > 0) {
         is_valid = take_tag(&list, is_query, &tag) && keep_tag(&tag, is_strong, out_tags);

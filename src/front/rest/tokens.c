@@ -35,10 +35,10 @@ static bool check_name(struct exchange *exchange, struct cs_view name)
 // A node without a secret has no server key; its service refuses the request, and says why.
 static struct token generate(struct keyring *keyring)
 {
-    struct secrets secrets = {0};
-    struct curve_pair port = {0};
+    struct secrets secrets = {};
+    struct curve_pair port = {};
     uint64_t generation = 0;
-    if (keyring != NULL && keyring_refresh(keyring, &generation, &secrets)) {
+    if (keyring != nullptr && keyring_refresh(keyring, &generation, &secrets)) {
         port = secret_port_pair(&secrets.lines[0]);
     }
     struct token token = token_generate(port.public_key);

@@ -19,7 +19,7 @@ static const struct operation *find_operations(const struct branches *branches,
         }
         operations += branches->sizes[i].operation_count;
     }
-    return NULL;
+    return nullptr;
 }
 
 static bool returns_items(const struct operation *operation)
@@ -40,13 +40,13 @@ static void put_results(struct exchange *exchange,
     }
     json_open_array(&json, "results");
     for (uint32_t i = 0; key_result_take(&rest, &result); i++) {
-        json_open_object(&json, NULL);
+        json_open_object(&json, nullptr);
         response_json_put_state(&json, &result);
         if (result.has_value) {
             json_put_bytes(&json, "value", result.value);
         }
         response_json_put_details(&json, &result);
-        if (operations != NULL && returns_items(&operations[i]) &&
+        if (operations != nullptr && returns_items(&operations[i]) &&
             result.item_count == 0 && !result.has_more_items) {
             json_put_raw(&json, "items", view_of_text("[]"));
         }
@@ -69,23 +69,23 @@ static void put_condition(struct json *json, const struct condition *condition)
 {
     bool is_absent = condition->relation == RELATION_EQUAL;
     json_open_array(json, "condition");
-    json_put_text(json, NULL,
+    json_put_text(json, nullptr,
                   !is_presence(condition) ? txn_what_word(condition->what)
                   : is_absent             ? "absent"
                                           : "exists");
-    json_put_bytes(json, NULL, condition->key);
+    json_put_bytes(json, nullptr, condition->key);
     if (!is_presence(condition)) {
-        json_put_text(json, NULL, txn_relation_word(condition->relation));
+        json_put_text(json, nullptr, txn_relation_word(condition->relation));
         if (condition_is_textual(condition)) {
-            json_put_bytes(json, NULL, condition->text);
+            json_put_bytes(json, nullptr, condition->text);
         } else if (condition_is_signed(condition)) {
-            json_put_i64(json, NULL, (int64_t)condition->number);
+            json_put_i64(json, nullptr, (int64_t)condition->number);
         } else {
-            json_put_u64(json, NULL, condition->number);
+            json_put_u64(json, nullptr, condition->number);
         }
     }
     if (condition->end.bytes > 0) {
-        json_open_object(json, NULL);
+        json_open_object(json, nullptr);
         json_put_bytes(json, "end", condition->end);
         json_close_object(json);
     }
@@ -124,7 +124,7 @@ static void put_failed(struct json *json,
                        const struct condition *condition,
                        const struct key_result *found)
 {
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     put_condition(json, condition);
     put_found(json, condition, found);
     json_close_object(json);
@@ -141,7 +141,7 @@ static void name_failed(struct exchange *exchange,
     struct key_result found;
     body->bytes = 0;
     struct json json = json_over(body);
-    json_open_array(&json, NULL);
+    json_open_array(&json, nullptr);
     const struct condition *condition = branches->conditions;
     for (uint32_t i = 0; i < branches->count; i++) {
         for (uint32_t k = 0; k < branches->sizes[i].condition_count; k++, condition++) {
@@ -189,7 +189,8 @@ static bool serve_in(struct exchange *exchange, struct branches_storage *storage
     if (response.result.status != CS_OK) {
         return serve_refuse(exchange, &response);
     }
-    put_results(exchange, is_valid ? find_operations(&branches, response.branch) : NULL,
+    put_results(exchange,
+                is_valid ? find_operations(&branches, response.branch) : nullptr,
                 &response);
     return true;
 }

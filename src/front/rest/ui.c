@@ -53,9 +53,9 @@ bool ui_is_entry(const struct exchange *exchange)
     }
     // Over plain HTTP, browsers send Sec-Fetch-Mode only to localhost. The second type is needed,
     // because Java's HttpURLConnection also begins its Accept with text/html.
-    return mode.data != NULL ? view_is_text(mode, "navigate")
-                             : text_starts_any_case(exchange->head.fields[HEAD_ACCEPT],
-                                                    "text/html,application/xhtml+xml");
+    return mode.data != nullptr ? view_is_text(mode, "navigate")
+                                : text_starts_any_case(exchange->head.fields[HEAD_ACCEPT],
+                                                       "text/html,application/xhtml+xml");
 }
 
 // The page loads under any name, so that it can show why its requests are refused.
@@ -70,7 +70,7 @@ static struct cs_view locate_from_root(struct exchange *exchange)
 {
     struct cs_view prefix = exchange->head.fields[HEAD_X_FORWARDED_PREFIX];
     struct cs_buffer *location = &exchange->notes;
-    struct cs_view segment = {0};
+    struct cs_view segment = {};
     location->bytes = 0;
     while (text_take_part(&prefix, '/', &segment)) {
         if (segment.bytes > 0) {
@@ -91,7 +91,7 @@ bool ui_serve_redirect(struct exchange *exchange)
     exchange->labels = (struct labels){
         .node = exchange->labels.node,
         .location = is_root ? locate_from_root(exchange) : view_of_text("ui/"),
-        .vary = is_root ? "Accept, Sec-Fetch-Mode" : NULL,
+        .vary = is_root ? "Accept, Sec-Fetch-Mode" : nullptr,
     };
     return true;
 }
@@ -103,7 +103,7 @@ bool ui_serve_asset(struct exchange *exchange)
     // The tag covers the fields too, or a browser would keep the policy of an earlier release.
     uint64_t seed = digest_64(fields, strlen(fields), 0);
     uint64_t tag = digest_64(asset->data, asset->bytes, seed) | 1; // 0 omits the field
-    struct tags cached = {0};
+    struct tags cached = {};
     bool is_cached =
         tags_read(exchange->head.fields[HEAD_IF_NONE_MATCH], false, false, &cached) &&
         tags_match(&cached, tag);
@@ -111,7 +111,7 @@ bool ui_serve_asset(struct exchange *exchange)
         (struct labels){.node = exchange->labels.node, .etag_revision = tag};
     exchange->reply = (struct http_reply){
         .status = status_http(is_cached ? CS_NOT_MODIFIED : CS_OK),
-        .content_fields = is_cached ? NULL : fields,
+        .content_fields = is_cached ? nullptr : fields,
         .body = view_of(asset->data, asset->bytes),
         .is_cacheable = true,
     };

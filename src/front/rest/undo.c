@@ -24,7 +24,7 @@ static bool fetch_page(struct exchange *exchange)
     struct request request = serve_request_of(exchange);
     struct response response;
     // One write without a prefix is reverted wherever it was.
-    request.command.op.scope.is_all |= exchange->options.prefix.data == NULL &&
+    request.command.op.scope.is_all |= exchange->options.prefix.data == nullptr &&
                                        request.command.op.end.bytes == 0 &&
                                        !request.undoing.has_back_to;
     if (!call(exchange, &request, &response)) {
@@ -45,8 +45,8 @@ static bool write_page(struct exchange *exchange,
                        const struct undo_page *page,
                        struct response *out_response)
 {
-    struct cs_buffer conditions = {0};
-    struct cs_buffer operations = {0};
+    struct cs_buffer conditions = {};
+    struct cs_buffer operations = {};
     const uint32_t count = undo_page_to_txn(page, &conditions, &operations);
     exchange->body.bytes = 0;
     txn_pack(&exchange->body,
@@ -63,14 +63,14 @@ static bool
 put_page(struct exchange *exchange, const struct undo_page *page, uint64_t revision)
 {
     const bool is_confirmed = exchange->options.request.undoing.is_confirmed;
-    uint64_t counts[UNDO_SKIP_CHANGED + 1] = {0};
+    uint64_t counts[UNDO_SKIP_CHANGED + 1] = {};
     struct undo_change change;
     struct json json = serve_open_json(exchange);
     json_open_array(&json, "changes");
     for (struct cs_view rest = page->changes; undo_change_take(&rest, &change);) {
         counts[smaller(change.action, UNDO_SKIP_CHANGED)]++;
         if (!is_confirmed || undo_is_skip(change.action)) {
-            json_open_object(&json, NULL);
+            json_open_object(&json, nullptr);
             undo_change_put_json(&json, &change);
             json_close_object(&json);
         }
@@ -98,7 +98,7 @@ bool undo_serve(struct exchange *exchange)
     }
     for (;; exchange->undo.attempts++) {
         struct undo_page page;
-        struct response response = {0};
+        struct response response = {};
         if (!exchange->undo.has_page && !fetch_page(exchange)) {
             return false;
         }

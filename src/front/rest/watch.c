@@ -47,12 +47,12 @@ struct watch {
 // Sends the request as soon as the engine has replayed its log. False: out of sockets.
 static bool maybe_subscribe(struct watch *watch)
 {
-    if (watch->client != NULL || !atomic_load(&watch->rest->progress->is_over)) {
+    if (watch->client != nullptr || !atomic_load(&watch->rest->progress->is_over)) {
         return true;
     }
     watch->client =
         inproc_open_stream(watch->rest->zmq_context, &watch->stream.mux_stream);
-    (void)inproc_ask(watch->client, &watch->request, &(struct inproc_pending){0});
+    (void)inproc_ask(watch->client, &watch->request, &(struct inproc_pending){});
     return inproc_flush(watch->client);
 }
 
@@ -67,14 +67,14 @@ static bool maybe_resume(struct watch *watch)
     if (!response_asks_for_credential(&watch->response)) {
         return false;
     }
-    (void)inproc_ask(watch->client, &watch->request, &(struct inproc_pending){0});
+    (void)inproc_ask(watch->client, &watch->request, &(struct inproc_pending){});
     return inproc_flush(watch->client);
 }
 
 static bool receive(struct watch *watch)
 {
     struct inproc_pending ignored;
-    while (!watch->has_response && watch->client != NULL &&
+    while (!watch->has_response && watch->client != nullptr &&
            inproc_take(watch->client, &watch->response, &ignored)) {
         watch->has_response = !maybe_resume(watch);
     }
@@ -104,24 +104,24 @@ static const struct http_reply *begin(struct http_stream *stream, uint64_t waite
     struct watch *watch = (struct watch *)stream;
     bool is_events = watch->format.is_events;
     if (atomic_load(watch->is_stopping)) {
-        return put_error(watch, CS_STOPPING, view_of(NULL, 0));
+        return put_error(watch, CS_STOPPING, view_of(nullptr, 0));
     }
     if (!maybe_subscribe(watch)) {
-        return put_error(watch, CS_OVERLOADED, view_of(NULL, 0));
+        return put_error(watch, CS_OVERLOADED, view_of(nullptr, 0));
     }
     if (receive(watch) && watch->response.event == WATCH_EVENT_NONE) {
         return put_error(watch, watch->response.result.status, watch->response.detail);
     }
     if (watch->has_response ||
-        (is_events && (watch->client == NULL || waited_ms >= EVENTS_HEAD_MS))) {
+        (is_events && (watch->client == nullptr || waited_ms >= EVENTS_HEAD_MS))) {
         struct http_reply reply =
             is_events ? reply_of(CONTENT_EVENT_STREAM, view_of_text(REPLY_RETRY))
-                      : reply_of(CONTENT_LINE_STREAM, view_of(NULL, 0));
+                      : reply_of(CONTENT_LINE_STREAM, view_of(nullptr, 0));
         reply.stream = stream;
         return put_head(watch, reply);
     }
     return is_events || waited_ms < watch->request.timeout_ms + MARGIN_MS
-               ? NULL
+               ? nullptr
                : put_error(watch, CS_TIMED_OUT, view_of_text(SERVE_TIMED_OUT));
 }
 
@@ -133,7 +133,7 @@ static void put_event(const struct watch *watch, struct cs_buffer *out)
     enum { SHARED_BYTES_MAX = 256 * 1024 };
     struct memo *memo = event->result.value.bytes <= SHARED_BYTES_MAX
                             ? watch->stream.mux_stream.mux->memo
-                            : NULL;
+                            : nullptr;
     const uint64_t form[] = {event->revision, event->event, event->has_more,
                              event->list_count};
     const struct memo_key key = {view_of(form, sizeof form), event->result.value};
@@ -146,7 +146,7 @@ static void put_event(const struct watch *watch, struct cs_buffer *out)
     const size_t start = out->bytes;
     const struct cs_view known = memo_find(memo, &key);
     buffer_append(out, known.data, known.bytes);
-    if (known.data == NULL && response_json_put_event(out, event)) {
+    if (known.data == nullptr && response_json_put_event(out, event)) {
         memo_add(memo, &key, view_of(out->data + start, out->bytes - start));
     }
     if (out->bytes > start) {
@@ -171,7 +171,7 @@ static void put_end(const struct watch *watch, struct cs_buffer *out)
         return;
     }
     text_append(out, is_events ? "data: " : "");
-    reply_put_problem(out, &refusal, view_of(NULL, 0));
+    reply_put_problem(out, &refusal, view_of(nullptr, 0));
     text_append(out, is_events ? "\n" : "");
 }
 
@@ -233,7 +233,7 @@ bool watch_serve(struct exchange *exchange)
                                          .refuse = take_refusal,
                                          .bytes = sizeof *watch + key_bytes + end.bytes +
                                                   BUFFER_BYTES,
-                                         .heartbeat = has_comments ? ":\n\n" : NULL};
+                                         .heartbeat = has_comments ? ":\n\n" : nullptr};
     watch->rest = exchange->shared;
     watch->is_stopping = exchange->request->is_stopping;
     watch->format.is_events = is_events;

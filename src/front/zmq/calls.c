@@ -65,7 +65,7 @@ void calls_fini(struct router_calls *calls)
         free_contents(&calls->table[i]);
     }
     for (uint32_t i = 0; i < calls->slot_count; i++) {
-        if (calls->slots[i].call != NULL) {
+        if (calls->slots[i].call != nullptr) {
             free_contents(calls->slots[i].call);
             free(calls->slots[i].call);
         }
@@ -77,19 +77,19 @@ void calls_fini(struct router_calls *calls)
     }
     free(calls->slots);
     free(calls->table);
-    *calls = (struct router_calls){0};
+    *calls = (struct router_calls){};
 }
 
 static struct call *take_free(struct router_calls *calls)
 {
     struct call *call = calls->free_first;
-    if (call != NULL) {
+    if (call != nullptr) {
         calls->free_first = call->free_next;
         prefetch(call->free_next, sizeof *call);
         return call;
     }
     if (calls->used == CALLS_MAX) {
-        return NULL;
+        return nullptr;
     }
     call = &calls->table[calls->used];
     call->index = calls->used++;
@@ -102,8 +102,8 @@ calls_begin(struct router_calls *calls, struct client *client, uint32_t part_cou
 {
     CHECK(part_count > 0);
     struct call *call = take_free(calls);
-    if (call == NULL) {
-        return NULL;
+    if (call == nullptr) {
+        return nullptr;
     }
     call->client = client;
     client->call_count++;
@@ -127,7 +127,7 @@ static uint32_t take_slot(struct router_calls *calls)
     }
     calls->slots = alloc_room(calls->slots, calls->slot_count, &calls->slot_capacity,
                               sizeof *calls->slots);
-    calls->slots[calls->slot_count] = (struct call_slot){0};
+    calls->slots[calls->slot_count] = (struct call_slot){};
     return calls->slot_count++;
 }
 
@@ -153,16 +153,16 @@ static bool is_watch(const struct call *call)
 
 static struct waiting_calls *tree_of(const struct call *call)
 {
-    return call->watches != NULL ? &call->watches->tree : &call->client->waiting;
+    return call->watches != nullptr ? &call->watches->tree : &call->client->waiting;
 }
 
 /* Unregisters the call, which may be NULL, so that it is cancelled only once. Returns it. */
 static struct call *take_waiting(struct call *call)
 {
-    if (call != NULL && call->is_waiting) {
+    if (call != nullptr && call->is_waiting) {
         RB_REMOVE(waiting_calls, tree_of(call), call);
         call->is_orphan = call_is_orphan(call);
-        call->watches = NULL;
+        call->watches = nullptr;
         call->is_waiting = false;
     }
     return call;
@@ -182,7 +182,7 @@ void calls_end(struct router_calls *calls, struct call *call)
 {
     (void)take_waiting(call);
     call->client->call_count--;
-    call->client = NULL;
+    call->client = nullptr;
     call->generation = (call->generation + 1) & GENERATION_MASK;
     if (is_watch(call)) {
         end_watch(calls, call);
@@ -204,7 +204,7 @@ void calls_end(struct router_calls *calls, struct call *call)
 
 static struct watch_calls *watches_of(struct client *client)
 {
-    if (client->watches == NULL) {
+    if (client->watches == nullptr) {
         client->watches = alloc_zeroed(1, sizeof *client->watches);
         client->watches->client = client;
     }
@@ -214,7 +214,7 @@ static struct watch_calls *watches_of(struct client *client)
 void calls_note_waiting(struct call *call)
 {
     CHECK(!call->is_batch);
-    call->watches = is_watch(call) ? watches_of(call->client) : NULL;
+    call->watches = is_watch(call) ? watches_of(call->client) : nullptr;
     (void)RB_INSERT(waiting_calls, tree_of(call), call);
     call->is_waiting = true;
 }
@@ -227,14 +227,15 @@ take_from(struct waiting_calls *tree, uint64_t id, const struct cs_buffer *envel
     wanted.envelope = *envelope;
     wanted.index = 0;
     struct call *call = RB_NFIND(waiting_calls, tree, &wanted);
-    return call != NULL && compare_ids(call, &wanted) == 0 ? take_waiting(call) : NULL;
+    return call != nullptr && compare_ids(call, &wanted) == 0 ? take_waiting(call)
+                                                              : nullptr;
 }
 
 struct call *
 calls_take_waiting(struct client *client, uint64_t id, const struct cs_buffer *envelope)
 {
     struct call *call = take_from(&client->waiting, id, envelope);
-    return call != NULL || client->watches == NULL
+    return call != nullptr || client->watches == nullptr
                ? call
                : take_from(&client->watches->tree, id, envelope);
 }
@@ -249,7 +250,7 @@ void calls_abandon_watches(struct router_calls *calls,
                            bool is_orphan)
 {
     struct watch_calls *watches = watches_of(client);
-    client->watches = NULL;
+    client->watches = nullptr;
     client->call_count++; // keeps its record
     watches->is_orphan = is_orphan;
     STAILQ_INSERT_TAIL(&calls->abandoned, watches, links);
@@ -257,8 +258,8 @@ void calls_abandon_watches(struct router_calls *calls,
 
 struct call *calls_take_abandoned(struct router_calls *calls, struct clients *clients)
 {
-    struct watch_calls *watches = NULL;
-    while ((watches = STAILQ_FIRST(&calls->abandoned)) != NULL &&
+    struct watch_calls *watches = nullptr;
+    while ((watches = STAILQ_FIRST(&calls->abandoned)) != nullptr &&
            RB_EMPTY(&watches->tree)) {
         struct client *client = watches->client;
         STAILQ_REMOVE_HEAD(&calls->abandoned, links);
@@ -268,7 +269,7 @@ struct call *calls_take_abandoned(struct router_calls *calls, struct clients *cl
             clients_forget(clients, client);
         }
     }
-    return watches != NULL ? take_waiting(RB_ROOT(&watches->tree)) : NULL;
+    return watches != nullptr ? take_waiting(RB_ROOT(&watches->tree)) : nullptr;
 }
 
 uint64_t calls_handle(const struct call *call)
@@ -282,7 +283,7 @@ struct call *calls_find(const struct router_calls *calls, uint64_t handle)
     CHECK(index < calls->used || index - CALLS_MAX < calls->slot_count);
     struct call *call =
         index < CALLS_MAX ? &calls->table[index] : calls->slots[index - CALLS_MAX].call;
-    return call != NULL && call->client != NULL && call->generation == handle >> 32
+    return call != nullptr && call->client != nullptr && call->generation == handle >> 32
                ? call
-               : NULL;
+               : nullptr;
 }

@@ -103,7 +103,7 @@ struct call *calls_take_abandoned(struct router_calls *calls, struct clients *cl
 /* True if its client has disconnected, so that nothing is sent. */
 static inline bool call_is_orphan(const struct call *call)
 {
-    return call->is_orphan || (call->watches != NULL && call->watches->is_orphan);
+    return call->is_orphan || (call->watches != nullptr && call->watches->is_orphan);
 }
 
 /* A handle of 62 bits. It recurs only after 2^30 uses of the same table entry. */

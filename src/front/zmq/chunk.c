@@ -16,10 +16,10 @@ struct chunk {
 
 void chunk_release(struct chunk **chunk)
 {
-    if (*chunk != NULL && atomic_fetch_sub(&(*chunk)->holders, 1) == 1) {
+    if (*chunk != nullptr && atomic_fetch_sub(&(*chunk)->holders, 1) == 1) {
         free(*chunk);
     }
-    *chunk = NULL;
+    *chunk = nullptr;
 }
 
 static void free_message(void *data, void *hint)
@@ -33,7 +33,7 @@ static void free_message(void *data, void *hint)
 void chunk_make_message(struct chunk **chunk, struct cs_view bytes, void *out_message)
 {
     CHECK(bytes.bytes <= CHUNK_BYTES);
-    if (*chunk == NULL || bytes.bytes > CHUNK_BYTES - (*chunk)->used_bytes) {
+    if (*chunk == nullptr || bytes.bytes > CHUNK_BYTES - (*chunk)->used_bytes) {
         chunk_release(chunk);
         *chunk = alloc_bytes(sizeof **chunk);
         atomic_init(&(*chunk)->holders, 1);

@@ -35,7 +35,7 @@ static struct unread *unread_new(struct unread *all)
     struct unread *unread = alloc_zeroed(1, sizeof *unread);
     unread->all = all;
     atomic_store(&unread->holders, 1);
-    if (all != NULL) {
+    if (all != nullptr) {
         atomic_fetch_add(&all->holders, 1);
     }
     return unread;
@@ -43,7 +43,7 @@ static struct unread *unread_new(struct unread *all)
 
 static void unread_release(struct unread *unread)
 {
-    while (unread != NULL && atomic_fetch_sub(&unread->holders, 1) == 1) {
+    while (unread != nullptr && atomic_fetch_sub(&unread->holders, 1) == 1) {
         struct unread *all = unread->all;
         free(unread);
         unread = all; // release its reference to the total
@@ -53,10 +53,10 @@ static void unread_release(struct unread *unread)
 void clients_init(struct clients *clients, bool has_shares)
 {
     *clients = (struct clients){.sweep_at = SWEEP_FIRST,
-                                .unread = has_shares ? unread_new(NULL) : NULL,
-                                .events = unread_new(NULL),
-                                .links = unread_new(NULL),
-                                .replies = unread_new(NULL)};
+                                .unread = has_shares ? unread_new(nullptr) : nullptr,
+                                .events = unread_new(nullptr),
+                                .links = unread_new(nullptr),
+                                .replies = unread_new(nullptr)};
     RB_INIT(&clients->tree);
 }
 
@@ -86,7 +86,7 @@ void clients_fini(struct clients *clients)
 
 static uint64_t count_unread(struct unread *unread)
 {
-    return unread != NULL ? atomic_load(&unread->bytes) : 0;
+    return unread != nullptr ? atomic_load(&unread->bytes) : 0;
 }
 
 static bool is_idle(const struct client *client)
@@ -99,7 +99,7 @@ static bool is_idle(const struct client *client)
 static void sweep(struct clients *clients)
 {
     struct client *client = RB_MIN(client_tree, &clients->tree);
-    while (client != NULL) {
+    while (client != nullptr) {
         struct client *next = RB_NEXT(client_tree, &clients->tree, client);
         if (is_idle(client)) {
             clients_forget(clients, client);
@@ -112,17 +112,17 @@ static void sweep(struct clients *clients)
 struct client *clients_get(struct clients *clients, struct cs_view name)
 {
     if (name.bytes > CLIENT_NAME_BYTES_MAX) {
-        return NULL;
+        return nullptr;
     }
     struct client *client = client_tree_find(&clients->tree, name);
-    if (client != NULL) {
+    if (client != nullptr) {
         return client;
     }
     if (clients->count >= clients->sweep_at) {
         sweep(clients);
     }
     client = alloc_zeroed(1, sizeof *client);
-    client->unread = clients->unread != NULL ? unread_new(clients->unread) : NULL;
+    client->unread = clients->unread != nullptr ? unread_new(clients->unread) : nullptr;
     client->name_bytes = (uint32_t)name.bytes;
     memcpy(client->name, name.data, name.bytes);
     (void)RB_INSERT(client_tree, &clients->tree, client);
@@ -132,7 +132,7 @@ struct client *clients_get(struct clients *clients, struct cs_view name)
 
 void clients_note_link(struct clients *clients, struct client *client)
 {
-    if (client->unread == NULL) {
+    if (client->unread == nullptr) {
         client->unread = unread_new(clients->links);
     }
 }
@@ -152,7 +152,7 @@ bool clients_may_request(const struct clients *clients, const struct client *cli
 {
     const struct client_load *own = &client->load;
     const struct client_load *all = &clients->load;
-    return clients->unread == NULL ||
+    return clients->unread == nullptr ||
            (is_fair(own->requests, LIMIT_CLIENT_REQUESTS_WAITING, all->requests,
                     LIMIT_REQUESTS_WAITING) &&
             is_fair(own->bytes, LIMIT_CLIENT_REQUEST_BYTES_WAITING, all->bytes,
@@ -168,16 +168,17 @@ static inline bool may_have_unread(const struct clients *clients,
 {
     uint64_t own = client->load.response_bytes + count_unread(client->unread) + bytes;
     uint64_t all = clients->load.response_bytes + count_unread(clients->unread);
-    return clients->unread == NULL || (is_fair(own, times * LIMIT_CLIENT_UNREAD_BYTES,
-                                               all + bytes, times * LIMIT_UNREAD_BYTES) &&
-                                       has_memory(own / times, all / times));
+    return clients->unread == nullptr ||
+           (is_fair(own, times * LIMIT_CLIENT_UNREAD_BYTES, all + bytes,
+                    times * LIMIT_UNREAD_BYTES) &&
+            has_memory(own / times, all / times));
 }
 
 bool clients_may_send_value(const struct clients *clients,
                             const struct client *client,
                             uint64_t bytes)
 {
-    if (clients->unread == NULL && client->unread != NULL) {
+    if (clients->unread == nullptr && client->unread != nullptr) {
         return count_unread(clients->links) + bytes <= LIMIT_UNREAD_BYTES;
     }
     return may_have_unread(clients, client, bytes, 1);
@@ -203,10 +204,10 @@ bool clients_may_pass_read(const struct clients *clients,
                            const struct client *client,
                            uint64_t bytes)
 {
-    if (clients->unread != NULL || bytes <= CLIENT_EXEMPT_BYTES) {
+    if (clients->unread != nullptr || bytes <= CLIENT_EXEMPT_BYTES) {
         return true;
     }
-    bool is_link = client->unread != NULL;
+    bool is_link = client->unread != nullptr;
     uint64_t held_bytes = count_unread(is_link ? clients->links : clients->replies);
     return held_bytes == 0 ||
            memory_allows(held_bytes, is_link ? bytes : reply_weight(bytes));
@@ -233,9 +234,9 @@ struct block { // a response that libzmq holds
  */
 static void add_unread(struct unread *unread, uint64_t weight)
 {
-    memory_count(MEMORY_TRANSFERS, &(uint64_t){0}, weight);
+    memory_count(MEMORY_TRANSFERS, &(uint64_t){}, weight);
     atomic_fetch_add(&unread->bytes, weight);
-    if (unread->all != NULL) {
+    if (unread->all != nullptr) {
         atomic_fetch_add(&unread->all->bytes, weight);
     }
     atomic_fetch_add(&unread->holders, 1);
@@ -246,7 +247,7 @@ static void subtract_unread(void *account, uint64_t weight)
 {
     struct unread *unread = account;
     atomic_fetch_sub(&unread->bytes, weight);
-    if (unread->all != NULL) {
+    if (unread->all != nullptr) {
         atomic_fetch_sub(&unread->all->bytes, weight);
     }
     memory_count(MEMORY_TRANSFERS, &weight, 0);
@@ -282,10 +283,10 @@ wrap(struct unread *unread, size_t weight, struct outgoing outgoing, void *out_m
     uint8_t *data = block->data;
     block->unread = unread;
     block->weight = weight;
-    block->taken = NULL;
+    block->taken = nullptr;
     if (is_taken) {
         block->taken = alloc_resize(outgoing.buffer->data, outgoing.buffer->bytes);
-        *outgoing.buffer = (struct cs_buffer){0};
+        *outgoing.buffer = (struct cs_buffer){};
         data = block->taken + outgoing.start;
     } else {
         memcpy(data, bytes.data, bytes.bytes);
@@ -305,15 +306,15 @@ void client_make_response(struct clients *clients,
     uint64_t all_bytes = bytes.bytes + envelope_bytes;
     bool is_last =
         client->call_count <= 1 || client->is_mux_stream; // which keeps no chunk
-    if (client->unread != NULL && !is_uncounted(client, all_bytes)) {
+    if (client->unread != nullptr && !is_uncounted(client, all_bytes)) {
         size_t weight = all_bytes > CLIENT_SMALL_RESPONSE_BYTES
                             ? all_bytes
                             : (size_t)CLIENT_SMALL_RESPONSES * SMALL_RESPONSE_WEIGHT;
         wrap(client->unread, weight, outgoing, out_message);
-    } else if (client->unread != NULL && !is_last &&
+    } else if (client->unread != nullptr && !is_last &&
                bytes.bytes >= CHUNK_MESSAGE_BYTES_MIN) {
         chunk_make_message(&client->chunk, bytes, out_message);
-    } else if (client->unread == NULL && bytes.bytes > CLIENT_EXEMPT_BYTES) {
+    } else if (client->unread == nullptr && bytes.bytes > CLIENT_EXEMPT_BYTES) {
         wrap(clients->replies, reply_weight(bytes.bytes) + weigh_escapes(bytes), outgoing,
              out_message);
     } else {
@@ -349,7 +350,7 @@ static bool has_room_for_events(uint64_t all, uint64_t halves)
 /* Clients with a backlog leave half of the limit, and most of the memory, to those that keep up. */
 static bool admits_event(const struct client *client, uint64_t bytes)
 {
-    CHECK(client->events != NULL);
+    CHECK(client->events != nullptr);
     const uint64_t own = count_unread(client->events);
     const uint64_t all = count_unread(client->events->all) + bytes;
     if (own > 0 && own + bytes > KEEPING_UP_BYTES) {
@@ -374,7 +375,7 @@ bool clients_may_send_event(const struct clients *clients,
                             struct client *client,
                             uint64_t bytes)
 {
-    if (client->events == NULL) {
+    if (client->events == nullptr) {
         client->events = unread_new(clients->events);
     }
     if (admits_event(client, bytes)) {
@@ -405,7 +406,7 @@ void clients_find_stalled(struct clients *clients,
     if (!starvation_poll(&clients->starvation)) {
         return;
     }
-    struct client *client = NULL;
+    struct client *client = nullptr;
     RB_FOREACH(client, client_tree, &clients->tree)
     {
         const uint64_t own = count_unread(client->events);
@@ -427,7 +428,7 @@ void client_make_event(struct clients *clients,
                        uint64_t envelope_bytes,
                        void *out_message)
 {
-    if (client->events == NULL) {
+    if (client->events == nullptr) {
         client->events = unread_new(clients->events);
     }
     const size_t weight = outgoing_view(outgoing).bytes + envelope_bytes + EVENT_WEIGHT;
@@ -465,11 +466,11 @@ void connections_begin(struct connections *connections, uint32_t descriptor)
 struct client *connections_end(struct connections *connections, uint32_t descriptor)
 {
     if (descriptor >= connections->count) {
-        return NULL;
+        return nullptr;
     }
     struct client *client = connections->table[descriptor].client;
-    connections->table[descriptor] = (struct router_connection){0};
-    if (client != NULL) {
+    connections->table[descriptor] = (struct router_connection){};
+    if (client != nullptr) {
         client->has_connection = false;
     }
     return client;
@@ -478,7 +479,7 @@ struct client *connections_end(struct connections *connections, uint32_t descrip
 void connections_forget(struct connections *connections, struct client *client)
 {
     if (client->has_connection) {
-        connections->table[client->descriptor].client = NULL;
+        connections->table[client->descriptor].client = nullptr;
         client->has_connection = false;
     }
 }
@@ -512,7 +513,7 @@ bool connections_assign(struct connections *connections,
                         uint32_t descriptor,
                         struct client **out_gone)
 {
-    *out_gone = NULL;
+    *out_gone = nullptr;
     if (descriptor >= connections->count || !connections->table[descriptor].is_open) {
         return false;
     }
@@ -523,10 +524,10 @@ bool connections_assign(struct connections *connections,
     if (owner == client) {
         return true;
     }
-    if (owner != NULL && is_older(client, owner)) {
+    if (owner != nullptr && is_older(client, owner)) {
         return false;
     }
-    if (owner != NULL) {
+    if (owner != nullptr) {
         connections_forget(connections, owner);
         *out_gone = owner;
     }

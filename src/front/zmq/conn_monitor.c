@@ -52,11 +52,11 @@ static void set_closed(struct conn_monitor *monitor, uint32_t descriptor)
 /* False: the connection is beyond the share of its address. */
 static bool set_open(struct conn_monitor *monitor, uint32_t descriptor)
 {
-    struct sockaddr_storage peer = {0};
+    struct sockaddr_storage peer = {};
     socklen_t peer_bytes = sizeof peer;
     char address[INET6_ADDRSTRLEN];
     while (monitor->shares.bytes <= descriptor * sizeof(struct share)) {
-        buffer_append(&monitor->shares, &(struct share){0}, sizeof(struct share));
+        buffer_append(&monitor->shares, &(struct share){}, sizeof(struct share));
     }
     (void)getpeername((int)descriptor, (void *)&peer, &peer_bytes);
     socket_format_host(&peer, address);
@@ -76,7 +76,7 @@ static bool set_open(struct conn_monitor *monitor, uint32_t descriptor)
 static bool take_event(struct conn_monitor *monitor, struct conn_event *out_event)
 {
     uint16_t type = 0;
-    uint8_t bytes[sizeof type + sizeof out_event->descriptor] = {0};
+    uint8_t bytes[sizeof type + sizeof out_event->descriptor] = {};
     int size = 0;
     while (size >= 0 && size != sizeof bytes) { // skips the endpoint, which is longer
         size = zmq_recv(polled_use(&monitor->events), bytes, sizeof bytes, ZMQ_DONTWAIT);
@@ -96,7 +96,7 @@ static bool is_own_connection(const struct conn_monitor *monitor, int descriptor
 {
     char endpoint[ENDPOINT_BYTES] = "";
     size_t bytes = sizeof endpoint;
-    struct sockaddr_in6 address = {0}; // IPv4 has family and port at the same offsets
+    struct sockaddr_in6 address = {}; // IPv4 has family and port at the same offsets
     socklen_t address_bytes = sizeof address;
     if (zmq_getsockopt(polled_use(monitor->socket), ZMQ_LAST_ENDPOINT, endpoint,
                        &bytes) != 0 ||
@@ -105,7 +105,8 @@ static bool is_own_connection(const struct conn_monitor *monitor, int descriptor
         return false;
     }
     const char *colon = strrchr(endpoint, ':');
-    return colon != NULL && strtoul(colon + 1, NULL, 10) == ntohs(address.sin6_port);
+    return colon != nullptr &&
+           strtoul(colon + 1, nullptr, 10) == ntohs(address.sin6_port);
 }
 
 /* libzmq then reads end of file and closes the connection. */
@@ -142,7 +143,7 @@ bool conn_monitor_open(struct conn_monitor *monitor,
         return false;
     }
     monitor->events.handle = zmq_socket(zmq_context, ZMQ_PAIR);
-    if (monitor->events.handle == NULL) {
+    if (monitor->events.handle == nullptr) {
         return false;
     }
     // No high-water mark: it would block libzmq's I/O thread, which also serves the peers.
@@ -153,17 +154,17 @@ bool conn_monitor_open(struct conn_monitor *monitor,
 
 void conn_monitor_close(struct conn_monitor *monitor)
 {
-    if (monitor->socket != NULL) {
-        (void)zmq_socket_monitor(polled_use(monitor->socket), NULL, 0);
+    if (monitor->socket != nullptr) {
+        (void)zmq_socket_monitor(polled_use(monitor->socket), nullptr, 0);
     }
-    if (monitor->events.handle != NULL) {
+    if (monitor->events.handle != nullptr) {
         (void)zmq_close(polled_use(&monitor->events));
     }
     for (uint32_t descriptor = 0; descriptor <= monitor->highest; descriptor++) {
         set_closed(monitor, descriptor);
     }
     buffer_fini(&monitor->shares);
-    *monitor = (struct conn_monitor){0};
+    *monitor = (struct conn_monitor){};
 }
 
 static void log_closed(struct conn_monitor *monitor)

@@ -26,12 +26,12 @@ static bool is_same(const struct response *one, const struct response *other)
 static struct shared *find_copy(struct fanout *fanout, const struct response *event)
 {
     struct shared **kept = &fanout->events[event->revision % FANOUT_EVENTS];
-    if (*kept == NULL || !is_same((const void *)shared_view(*kept).data, event)) {
+    if (*kept == nullptr || !is_same((const void *)shared_view(*kept).data, event)) {
         const size_t bytes = sizeof *event + event->result.value.bytes;
         struct response *copy = alloc_bytes(bytes);
         *copy = *event;
         copy->leader = copy->durability =
-            view_of(NULL, 0); // borrowed, and no front needs them
+            view_of(nullptr, 0); // borrowed, and no front needs them
         copy->result.value.data = (uint8_t *)(copy + 1);
         store_view((uint8_t *)(copy + 1), event->result.value);
         shared_release(kept);

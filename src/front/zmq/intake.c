@@ -40,7 +40,7 @@ static const char *find_overload(const struct router *router, const struct clien
     // A request is admitted only if the largest value would fit.
     uint64_t bytes = router->settings.value_bytes_max;
     if (clients_may_send_value(&router->clients, client, bytes)) {
-        return NULL;
+        return nullptr;
     }
     (void)limit_count_refusal(RESOURCE_TRANSFERS);
     return RESPONSES_UNREAD;
@@ -63,7 +63,7 @@ static struct router_refusal refuse_value(struct router *router, size_t value_by
 static const char *find_bad_prefix(const struct operation *operation)
 {
     if (!op_takes(operation->number, TAKES_SCOPE)) {
-        return NULL;
+        return nullptr;
     }
     if (!op_changes_users(operation->number)) {
         return prefix_find_refusal((struct key_range){operation->key, operation->end},
@@ -71,9 +71,9 @@ static const char *find_bad_prefix(const struct operation *operation)
     }
     struct user user;
     struct error ignored; // the decoder has checked the user
-    const char *reason = NULL;
+    const char *reason = nullptr;
     (void)user_unpack_request(operation, &user, &ignored);
-    for (uint32_t i = 0; i < user.grant_count && reason == NULL; i++) {
+    for (uint32_t i = 0; i < user.grant_count && reason == nullptr; i++) {
         reason = prefix_find_grant_refusal(user.grants[i].prefix, operation->scope);
     }
     return reason;
@@ -83,11 +83,11 @@ static struct router_refusal check_prefixes(const struct request *request,
                                             const struct operation *operations,
                                             uint32_t count)
 {
-    const char *reason = NULL;
-    for (uint32_t i = 0; i < count && reason == NULL && !request->is_etcd; i++) {
+    const char *reason = nullptr;
+    for (uint32_t i = 0; i < count && reason == nullptr && !request->is_etcd; i++) {
         reason = find_bad_prefix(&operations[i]);
     }
-    return (struct router_refusal){.status = reason != NULL ? CS_MALFORMED : CS_OK,
+    return (struct router_refusal){.status = reason != nullptr ? CS_MALFORMED : CS_OK,
                                    .reason = reason};
 }
 
@@ -107,7 +107,7 @@ static struct router_refusal find_refusal(struct router *router,
         return refuse_value(router, command->op.value.bytes);
     }
     const char *overload = find_overload(router, client);
-    return (struct router_refusal){.status = overload != NULL ? CS_OVERLOADED : CS_OK,
+    return (struct router_refusal){.status = overload != nullptr ? CS_OVERLOADED : CS_OK,
                                    .reason = overload};
 }
 
@@ -136,7 +136,7 @@ convert_txn(struct router *router, struct request *request, struct part *part)
     struct command *command = &request->command;
     const char *reason = router->error;
     struct branches branches;
-    if (router->storage == NULL) {
+    if (router->storage == nullptr) {
         router->storage = alloc_bytes(sizeof *router->storage);
     }
     bool is_converted = has_log_form(router, request);
@@ -173,8 +173,8 @@ convert_txn(struct router *router, struct request *request, struct part *part)
         return (struct router_refusal){.status = CS_OK};
     }
     const struct condition fence = command_fence(command);
-    branches.fence = command->fence.bytes > 0 ? &fence : NULL;
-    if (branches.fence != NULL &&
+    branches.fence = command->fence.bytes > 0 ? &fence : nullptr;
+    if (branches.fence != nullptr &&
         branches.total.condition_count + branches.count > LIMIT_CASE_PARTS) {
         return (struct router_refusal){
             .status = CS_MALFORMED,
@@ -184,7 +184,7 @@ convert_txn(struct router *router, struct request *request, struct part *part)
     router->branches.bytes = 0;
     branches_pack(&router->branches, &branches);
     command->branches = view_of_buffer(&router->branches);
-    command->fence = view_of(NULL, 0);
+    command->fence = view_of(nullptr, 0);
     if (command->branches.bytes > LIMIT_CASES_BYTES) {
         return (struct router_refusal){CS_TOO_LARGE,
                                        "the txn exceeds the limit of 1.5 MiB",
@@ -304,7 +304,7 @@ static void cancel(struct router *router,
         return;
     }
     struct call *call = calls_take_waiting(client, request->ticket, &router->envelope);
-    if (call != NULL) {
+    if (call != nullptr) {
         senders_cancel(router, call, handler);
     }
 }
@@ -333,7 +333,7 @@ static struct call *begin_call(struct router *router,
                                struct client_message *out_message)
 {
     struct router_refusal refusal = {.status = CS_MALFORMED};
-    struct call *call = NULL;
+    struct call *call = nullptr;
     router->caller = take_caller(router, client, &bytes);
     if (router_is_curve(router) &&
         !routing_id_is_generated(routing_id_of(router, client))) {
@@ -348,23 +348,23 @@ static struct call *begin_call(struct router *router,
                                    &refusal.reason)) {
         if (out_message->first.command.op.number == OP_CANCEL) {
             cancel(router, client, &out_message->first, handler);
-            return NULL;
+            return nullptr;
         }
         bool is_watch =
             !out_message->is_batch &&
             op_row_of(out_message->first.command.op.number)->kind == OP_IS_WATCH;
         call = is_watch ? calls_begin_watch(&router->calls, client)
                         : calls_begin(&router->calls, client, out_message->request_count);
-        if (call == NULL) {
+        if (call == nullptr) {
             (void)limit_count_refusal(RESOURCE_REQUESTS);
         }
         refusal.status = CS_OVERLOADED;
         refusal.reason =
             "too many messages are pending; no request of this one was applied";
     }
-    if (call == NULL) {
+    if (call == nullptr) {
         responses_refuse_message(router, client, client_message_id(bytes), &refusal);
-        return NULL;
+        return nullptr;
     }
     call->is_batch = out_message->is_batch;
     call->is_long_poll = false;
@@ -437,7 +437,7 @@ static uint32_t serve_message(struct router *router,
     struct client_message message;
     uint32_t scan_work = (uint32_t)(bytes.bytes / SCANNED_BYTES);
     struct call *call = begin_call(router, client, handler, bytes, &message);
-    if (call == NULL) {
+    if (call == nullptr) {
         return scan_work + REQUEST_WORK;
     }
     client->load.requests += message.request_count;
@@ -457,7 +457,7 @@ static uint32_t serve_messages(struct router *router,
         view_of(zmq_msg_data(&router->message), zmq_msg_size(&router->message));
     TSAN_TAKE_OVER(zmq_msg_data(&router->message));
     struct cs_view rest =
-        router->settings.is_inner ? bundle_open(bytes) : view_of(NULL, 0);
+        router->settings.is_inner ? bundle_open(bytes) : view_of(nullptr, 0);
     uint32_t work = 0;
     router->arrival_us = clock_now_us();
     do {
@@ -499,7 +499,7 @@ static bool receive_message(struct router *router,
     int id_bytes = zmq_recv(polled_use(&router->socket), id, sizeof id, ZMQ_DONTWAIT);
     // Receiving frees the routing ids of closed connections, for any user to take.
     router->is_monitor_behind = true;
-    router->sender = NULL;
+    router->sender = nullptr;
     if (id_bytes < 0) {
         polled_note_empty(&router->socket);
         return false;
@@ -515,29 +515,30 @@ static bool receive_message(struct router *router,
     struct client *client =
         (size_t)id_bytes <= sizeof id
             ? senders_find(router, view_of(id, (size_t)id_bytes), handler)
-            : NULL;
+            : nullptr;
     router->sender = client;
-    if (client != NULL) {
+    if (client != nullptr) {
         client->is_mux_stream = is_mux_stream;
     }
-    if (client != NULL && !is_whole) {
+    if (client != nullptr && !is_whole) {
         responses_refuse_message(router, client, 0, &refusal);
     }
-    *out_client = is_whole ? client : NULL;
+    *out_client = is_whole ? client : nullptr;
     return true;
 }
 
 uint32_t router_receive(struct router *router, const struct router_handler *handler)
 {
-    struct client *client = NULL;
+    struct client *client = nullptr;
     if (!receive_message(router, handler, &client)) {
         return 0;
     }
-    if (client != NULL && client->is_mux_stream && zmq_msg_size(&router->message) == 0) {
+    if (client != nullptr && client->is_mux_stream &&
+        zmq_msg_size(&router->message) == 0) {
         senders_end_mux_stream(router, client, handler);
         return REQUEST_WORK;
     }
-    return client != NULL ? serve_messages(router, client, handler) : REQUEST_WORK;
+    return client != nullptr ? serve_messages(router, client, handler) : REQUEST_WORK;
 }
 
 static void drop_first(struct router *router)
@@ -578,7 +579,7 @@ void router_resume(struct router *router, const struct router_handler *handler)
 bool router_has_remainders(const struct router *router)
 {
     return !STAILQ_EMPTY(&router->remainders) ||
-           !STAILQ_EMPTY(&router->calls.abandoned) || router->bundle_client != NULL;
+           !STAILQ_EMPTY(&router->calls.abandoned) || router->bundle_client != nullptr;
 }
 
 void intake_fini(struct router *router)

@@ -81,7 +81,7 @@ static inline uint64_t handle_of(const struct router *router, const struct call 
 
 static inline bool router_is_curve(const struct router *router)
 {
-    return router->settings.curve.zap != NULL;
+    return router->settings.curve.zap != nullptr;
 }
 
 struct router_refusal {

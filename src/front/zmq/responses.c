@@ -59,9 +59,9 @@ static void send_message(struct router *router,
 static void send_bundle(struct router *router)
 {
     struct client *client = router->bundle_client;
-    const struct cs_view envelope = {0};
+    const struct cs_view envelope = {};
     zmq_msg_t message;
-    if (client == NULL) {
+    if (client == nullptr) {
         return;
     }
     if (send_head(router, client, envelope)) {
@@ -70,7 +70,7 @@ static void send_bundle(struct router *router)
         send_message(router, client, envelope, &message);
     }
     client->call_count--;
-    router->bundle_client = NULL;
+    router->bundle_client = nullptr;
     router->bundle.bytes = 0;
 }
 
@@ -87,7 +87,7 @@ maybe_bundle(struct router *router, struct client *client, struct cs_view bytes)
     bool is_wanted = router->settings.is_inner && !client->is_mux_stream &&
                      client->call_count > 1 && bytes.bytes < BUNDLE_BYTES / 8;
     // An HTTP reply keeps its whole bundle, so that is no larger than an uncounted response.
-    size_t bytes_max = client->unread != NULL ? BUNDLE_BYTES : CLIENT_EXEMPT_BYTES;
+    size_t bytes_max = client->unread != nullptr ? BUNDLE_BYTES : CLIENT_EXEMPT_BYTES;
     if (!is_wanted || client != router->bundle_client ||
         router->bundle.bytes + BUNDLE_SIZE_BYTES + bytes.bytes > bytes_max) {
         send_bundle(router);
@@ -95,7 +95,7 @@ maybe_bundle(struct router *router, struct client *client, struct cs_view bytes)
     if (!is_wanted) {
         return false;
     }
-    client->call_count += router->bundle_client == NULL ? 1 : 0; // keeps its record
+    client->call_count += router->bundle_client == nullptr ? 1 : 0; // keeps its record
     router->bundle_client = client;
     size_t start = bundle_begin_message(&router->bundle);
     buffer_append(&router->bundle, bytes.data, bytes.bytes);
@@ -161,7 +161,7 @@ static void count_responses(struct traffic *traffic, const struct call *call)
 
 static void finish(struct router *router, struct call *call, struct outgoing outgoing)
 {
-    if (router->settings.traffic != NULL) {
+    if (router->settings.traffic != nullptr) {
         count_responses(router->settings.traffic, call);
     }
     if (!call_is_orphan(call)) {
@@ -183,7 +183,7 @@ address(const struct router *router, const struct part *part, struct response *r
         response->durability = view_of_text(router->settings.durability);
     }
     if (!part->wants_leader && !response_is_error(response->result.status)) {
-        response->leader = view_of(NULL, 0);
+        response->leader = view_of(nullptr, 0);
     }
 }
 
@@ -266,7 +266,7 @@ static void finish_part(struct router *router,
     CHECK(call->open_count > 0);
     part->status = (uint8_t)response->result.status;
     responses_release_share(router, call, part);
-    if (!call->is_batch && response->page != NULL && response->result.has_value &&
+    if (!call->is_batch && response->page != nullptr && response->result.has_value &&
         response->result.value.bytes + RESPONSE_HEAD_BYTES == response->page->bytes) {
         finish_page(router, call, response);
         return;
@@ -325,7 +325,7 @@ static void drop_value(struct key_result *result)
 {
     key_result_drop_reads(result);
     result->has_value = false;
-    result->value = view_of(NULL, 0);
+    result->value = view_of(nullptr, 0);
     result->has_more_items = true;
 }
 
@@ -404,7 +404,7 @@ static void blame_fence(struct response *sent)
 void router_respond(struct router *router, uint64_t client, struct response *response)
 {
     struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
-    CHECK(call != NULL); // a call lasts until all its requests have responses
+    CHECK(call != nullptr); // a call lasts until all its requests have responses
     CHECK(response->id < call->part_count);
     const struct part *part = &call->parts[response->id];
     response->result.has_value = response->result.has_value ||
@@ -438,7 +438,7 @@ void router_respond(struct router *router, uint64_t client, struct response *res
             (void)limit_count_refusal(RESOURCE_TRANSFERS);
         }
         withhold(response, CS_OVERLOADED, NO_MEMORY);
-        response->results = response->branch = view_of(NULL, 0);
+        response->results = response->branch = view_of(nullptr, 0);
     }
     maybe_drop_reads(router, call, response);
     long_keys_review(router, part, response);
@@ -450,7 +450,7 @@ bool router_send_event(struct router *router,
                        const struct response *response)
 {
     struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
-    CHECK(call != NULL); // a watch lasts until its final response
+    CHECK(call != nullptr); // a watch lasts until its final response
     if (call_is_orphan(call)) {
         return true;
     }
@@ -484,7 +484,7 @@ bool router_send_event(struct router *router,
 bool router_has_drained(const struct router *router, uint64_t client)
 {
     const struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
-    CHECK(call != NULL);
+    CHECK(call != nullptr);
     return client_has_drained(call->client);
 }
 
@@ -495,9 +495,9 @@ bool router_has_drained(const struct router *router, uint64_t client)
 bool router_is_congested(const struct router *router, uint64_t client)
 {
     const struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
-    CHECK(call != NULL);
+    CHECK(call != nullptr);
     return router->settings.is_inner && !call->client->is_mux_stream &&
-           call->client->unread != NULL &&
+           call->client->unread != nullptr &&
            atomic_load(&call->client->unread->bytes) > LIMIT_LIST_BYTES;
 }
 
@@ -505,7 +505,7 @@ bool router_is_congested(const struct router *router, uint64_t client)
 bool router_has_lost(const struct router *router, uint64_t client)
 {
     const struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
-    CHECK(call != NULL);
+    CHECK(call != nullptr);
     return !router->settings.is_inner && !call->client->has_connection;
 }
 
@@ -525,7 +525,7 @@ void responses_refuse_message(struct router *router,
                               const struct router_refusal *refusal)
 {
     struct response response = response_of(refusal);
-    if (router->settings.traffic != NULL) {
+    if (router->settings.traffic != nullptr) {
         router->settings.traffic->answers[TRAFFIC_UNREAD][refusal->status]++;
     }
     router->scratch.bytes = 0;

@@ -37,7 +37,7 @@ static bool bind_tcp(struct router *router)
     }
     const uint64_t first_thread = 1; // the peers may have another
     CHECK(zmq_setsockopt(socket, ZMQ_AFFINITY, &first_thread, sizeof first_thread) == 0);
-    socket_set(socket, ZMQ_IPV6, strchr(router->settings.endpoint, '[') != NULL);
+    socket_set(socket, ZMQ_IPV6, strchr(router->settings.endpoint, '[') != nullptr);
     socket_keep_alive(socket);
     socket_set(socket, ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS);
     socket_set(socket, ZMQ_BACKLOG, LISTEN_BACKLOG);
@@ -49,7 +49,7 @@ static bool bind_tcp(struct router *router)
         .has_handover = !router_is_curve(router),
         .capacity_bytes = memory_scale(LIMIT_CLIENT_INBOX_BYTES)};
     router->inbox = inbox_open(socket, &inbox);
-    return router->inbox != NULL;
+    return router->inbox != nullptr;
 }
 
 /* False: errno says why. */
@@ -57,7 +57,7 @@ static bool open_sockets(struct router *router, void *zmq_context)
 {
     const struct router_settings *settings = &router->settings;
     router->socket.handle = zmq_socket(zmq_context, ZMQ_ROUTER);
-    return router->socket.handle != NULL &&
+    return router->socket.handle != nullptr &&
            (settings->is_inner ||
             conn_monitor_open(&router->monitor, zmq_context, &router->socket));
 }
@@ -112,12 +112,12 @@ struct router *router_open(void *zmq_context,
 void router_close(struct router **router_slot)
 {
     struct router *router = *router_slot;
-    if (router == NULL) {
+    if (router == nullptr) {
         return;
     }
     responses_flush(router);
     conn_monitor_close(&router->monitor);
-    if (router->socket.handle != NULL) {
+    if (router->socket.handle != nullptr) {
         socket_set(polled_use(&router->socket), ZMQ_LINGER, CLOSE_LINGER_MS);
         // zmq_close() releases an inproc name asynchronously, but an engine that restarts in this
         // process needs it at once. On TCP, zmq_unbind() would drop the queued responses.
@@ -141,7 +141,7 @@ void router_close(struct router **router_slot)
     buffer_fini(&router->results);
     free(router->storage);
     free(router);
-    *router_slot = NULL;
+    *router_slot = nullptr;
 }
 
 struct polled_socket *router_socket(struct router *router)
@@ -174,7 +174,7 @@ void router_tick(struct router *router, uint64_t now_ms)
     inbox_review(router->inbox, &router->socket, now_ms);
     memory_count(MEMORY_TRANSFERS, &router->counted_bytes,
                  router->clients.load.response_bytes +
-                     (router->inbox != NULL ? inbox_held_bytes(router->inbox) : 0));
+                     (router->inbox != nullptr ? inbox_held_bytes(router->inbox) : 0));
     if (router_is_curve(router)) {
         secure_tick(router, now_ms);
     }

@@ -48,8 +48,9 @@ void secure_open(struct router *router)
 
 void secure_close(struct router *router)
 {
-    if (router->preauth != NULL) {
-        zap_serve(router->settings.curve.zap, router->settings.curve.port, NULL, NULL);
+    if (router->preauth != nullptr) {
+        zap_serve(router->settings.curve.zap, router->settings.curve.port, nullptr,
+                  nullptr);
         preauth_limit_close(&router->preauth);
     }
 }
@@ -63,7 +64,7 @@ static bool has_known_key(const struct router *router,
     const struct router_handler *handler = &router->settings.curve.handler;
     const struct caller caller = caller_of_key(connection->key);
     return connection->has_key &&
-           handler->identify(handler->context, &caller, NULL) == ZAP_ADMIT;
+           handler->identify(handler->context, &caller, nullptr) == ZAP_ADMIT;
 }
 
 void router_note_revocation(struct router *router)

@@ -36,7 +36,7 @@ static struct client *find_with_key(struct router *router, struct cs_view routin
     if (text.bytes != USER_ID_TEXT_BYTES || routing_id.bytes + text.bytes > sizeof name) {
         conn_monitor_shut_down(&router->monitor,
                                zmq_msg_get(&router->message, ZMQ_SRCFD));
-        return NULL;
+        return nullptr;
     }
     memcpy(name, routing_id.data, routing_id.bytes);
     memcpy(name + routing_id.bytes, text.data, text.bytes);
@@ -48,7 +48,7 @@ static struct client *find_with_key(struct router *router, struct cs_view routin
         client->serial = id.serial;
         client->has_key = true;
     }
-    return client->has_key ? client : NULL;
+    return client->has_key ? client : nullptr;
 }
 
 struct client *senders_find(struct router *router,
@@ -58,15 +58,15 @@ struct client *senders_find(struct router *router,
     struct client *client = router_is_curve(router)
                                 ? find_with_key(router, routing_id)
                                 : clients_get(&router->clients, routing_id);
-    if (client != NULL && !client->has_connection && !router->settings.is_inner) {
+    if (client != nullptr && !client->has_connection && !router->settings.is_inner) {
         const char *address = zmq_msg_gets(&router->message, "Peer-Address");
         // An IPv4 address must look the same on every port, also on one that listens on [::].
         static const char MAPPED[] = "::ffff:";
-        if (address != NULL && strncmp(address, MAPPED, strlen(MAPPED)) == 0) {
+        if (address != nullptr && strncmp(address, MAPPED, strlen(MAPPED)) == 0) {
             address += strlen(MAPPED);
         }
         (void)snprintf(client->address, sizeof client->address, "%s",
-                       address != NULL ? address : "");
+                       address != nullptr ? address : "");
         (void)senders_is_connected(router, client, handler);
     }
     return client;
@@ -94,12 +94,12 @@ void senders_cancel(struct router *router,
 /* Queues the calls of a client that has disconnected; `client` may be NULL. */
 static void orphan_calls(struct router *router, struct client *client)
 {
-    struct call *call = NULL;
-    if (client == NULL) {
+    struct call *call = nullptr;
+    if (client == nullptr) {
         return;
     }
     calls_abandon_watches(&router->calls, client, true);
-    while ((call = calls_take_any(client)) != NULL) {
+    while ((call = calls_take_any(client)) != nullptr) {
         uint64_t handle = calls_handle(call);
         call->is_orphan = true;
         buffer_append(&router->orphans, &handle, sizeof handle);
@@ -114,15 +114,15 @@ void senders_cancel_orphans(struct router *router, const struct router_handler *
         uint64_t handle = 0;
         memcpy(&handle, orphans->data + at, sizeof handle);
         struct call *call = calls_find(&router->calls, handle);
-        if (call != NULL) {
+        if (call != nullptr) {
             router->arrival_us = clock_now_us();
             senders_cancel(router, call, handler);
         }
     }
     orphans->bytes = 0;
-    struct call *watch = NULL;
+    struct call *watch = nullptr;
     while (router->abandoned_count < TURN_CANCELS &&
-           (watch = calls_take_abandoned(&router->calls, &router->clients)) != NULL) {
+           (watch = calls_take_abandoned(&router->calls, &router->clients)) != nullptr) {
         router->abandoned_count++;
         router->arrival_us = clock_now_us();
         senders_cancel(router, watch, handler);
@@ -179,13 +179,13 @@ bool senders_is_connected(struct router *router,
     // first.
     router_read_monitor(router, handler);
     bool is_back = client->has_connection && client->descriptor != (uint32_t)descriptor;
-    struct client *gone = NULL;
+    struct client *gone = nullptr;
     if (!connections_assign(&router->clients.connections, client, (uint32_t)descriptor,
                             &gone)) {
         return false;
     }
     orphan_calls(router, gone);
-    orphan_calls(router, is_back ? client : NULL);
+    orphan_calls(router, is_back ? client : nullptr);
     senders_cancel_orphans(router, handler);
     return true;
 }
@@ -197,11 +197,11 @@ void senders_dismiss_all(struct router *router, const struct router_handler *han
     router_read_monitor(router, handler); // so that no response changes the table below
     for (uint32_t descriptor = 0; descriptor < connections->count; descriptor++) {
         struct client *client = connections->table[descriptor].client;
-        struct call *call = NULL;
-        while (client != NULL && (call = calls_take_any(client)) != NULL) {
+        struct call *call = nullptr;
+        while (client != nullptr && (call = calls_take_any(client)) != nullptr) {
             senders_cancel(router, call, handler);
         }
-        if (client != NULL) {
+        if (client != nullptr) {
             calls_abandon_watches(&router->calls, client, false);
         }
     }

@@ -25,10 +25,10 @@ static BIGNUM *derive_scalar(const struct secret *secret, const EC_GROUP *group)
 {
     uint8_t seed[SEED_BYTES];
     secret_derive(secret, "authority", seed, sizeof seed);
-    BIGNUM *scalar = BN_bin2bn(seed, sizeof seed, NULL);
+    BIGNUM *scalar = BN_bin2bn(seed, sizeof seed, nullptr);
     BIGNUM *range = BN_dup(EC_GROUP_get0_order(group));
     BN_CTX *scratch = BN_CTX_new();
-    CHECK(scalar != NULL && range != NULL && scratch != NULL);
+    CHECK(scalar != nullptr && range != nullptr && scratch != nullptr);
     BN_set_flags(scalar, BN_FLG_CONSTTIME);
     CHECK(BN_sub_word(range, 1) == 1 && BN_nnmod(scalar, scalar, range, scratch) == 1 &&
           BN_add_word(scalar, 1) == 1);
@@ -40,16 +40,17 @@ static BIGNUM *derive_scalar(const struct secret *secret, const EC_GROUP *group)
 static EVP_PKEY *import_key(const BIGNUM *scalar, const uint8_t point[POINT_BYTES])
 {
     OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
-    CHECK(builder != NULL);
+    CHECK(builder != nullptr);
     CHECK(OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, CURVE_NAME,
                                           0) == 1);
     CHECK(OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_PRIV_KEY, scalar) == 1);
     CHECK(OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, point,
                                            POINT_BYTES) == 1);
     OSSL_PARAM *parameters = OSSL_PARAM_BLD_to_param(builder);
-    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
-    EVP_PKEY *key = NULL;
-    CHECK(parameters != NULL && context != NULL && EVP_PKEY_fromdata_init(context) == 1 &&
+    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(nullptr, "EC", nullptr);
+    EVP_PKEY *key = nullptr;
+    CHECK(parameters != nullptr && context != nullptr &&
+          EVP_PKEY_fromdata_init(context) == 1 &&
           EVP_PKEY_fromdata(context, &key, EVP_PKEY_KEYPAIR, parameters) == 1);
     EVP_PKEY_CTX_free(context);
     OSSL_PARAM_free(parameters);
@@ -60,13 +61,14 @@ static EVP_PKEY *import_key(const BIGNUM *scalar, const uint8_t point[POINT_BYTE
 static EVP_PKEY *derive_key(const struct secret *secret)
 {
     EC_GROUP *group = EC_GROUP_new_by_curve_name(EC_curve_nist2nid(CURVE_NAME));
-    CHECK(group != NULL);
+    CHECK(group != nullptr);
     BIGNUM *scalar = derive_scalar(secret, group);
     EC_POINT *point = EC_POINT_new(group);
     uint8_t encoded[POINT_BYTES];
-    CHECK(point != NULL && EC_POINT_mul(group, point, scalar, NULL, NULL, NULL) == 1);
+    CHECK(point != nullptr &&
+          EC_POINT_mul(group, point, scalar, nullptr, nullptr, nullptr) == 1);
     CHECK(EC_POINT_point2oct(group, point, POINT_CONVERSION_UNCOMPRESSED, encoded,
-                             sizeof encoded, NULL) == sizeof encoded);
+                             sizeof encoded, nullptr) == sizeof encoded);
     EVP_PKEY *key = import_key(scalar, encoded);
     EC_POINT_free(point);
     BN_clear_free(scalar);
@@ -82,10 +84,10 @@ static void add_name_part(X509_NAME *name, int field, const char *text)
 
 static void add_extension(X509 *certificate, X509 *issuer, int field, const char *value)
 {
-    X509V3_CTX context = {0};
-    X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
-    X509_EXTENSION *extension = X509V3_EXT_nconf_nid(NULL, &context, field, value);
-    CHECK(extension != NULL && X509_add_ext(certificate, extension, -1) == 1);
+    X509V3_CTX context = {};
+    X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
+    X509_EXTENSION *extension = X509V3_EXT_nconf_nid(nullptr, &context, field, value);
+    CHECK(extension != nullptr && X509_add_ext(certificate, extension, -1) == 1);
     X509_EXTENSION_free(extension);
 }
 
@@ -94,9 +96,9 @@ static X509 *begin_certificate(EVP_PKEY *key, const char *name)
     X509 *certificate = X509_new();
     BIGNUM *serial = BN_new();
     X509_NAME *subject = X509_NAME_new();
-    CHECK(certificate != NULL && serial != NULL && subject != NULL);
+    CHECK(certificate != nullptr && serial != nullptr && subject != nullptr);
     CHECK(BN_rand(serial, SERIAL_BITS, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
-          BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) != NULL);
+          BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) != nullptr);
     BN_free(serial);
     CHECK(X509_set_version(certificate, X509_VERSION_3) == 1 &&
           X509_set_pubkey(certificate, key) == 1);
@@ -141,9 +143,9 @@ static void append_authority(const struct secret *secret, struct cs_buffer *out)
     EVP_PKEY *key = derive_key(secret);
     X509 *authority = make_authority(secret, key);
     BIO *text = BIO_new(BIO_s_mem());
-    CHECK(text != NULL && BIO_printf(text, SERVER_KEY_LABEL "%s\n", digits) > 0 &&
+    CHECK(text != nullptr && BIO_printf(text, SERVER_KEY_LABEL "%s\n", digits) > 0 &&
           PEM_write_bio_X509(text, authority) == 1);
-    char *data = NULL;
+    char *data = nullptr;
     long bytes = BIO_get_mem_data(text, &data);
     buffer_append(out, data, (size_t)bytes);
     (void)BIO_free(text);
@@ -160,9 +162,9 @@ void authority_append_file(const struct secrets *secrets, struct cs_buffer *out)
 
 static bool is_next_of(BIO *text, const struct secret *secret)
 {
-    X509 *authority = PEM_read_bio_X509(text, NULL, NULL, NULL);
+    X509 *authority = PEM_read_bio_X509(text, nullptr, nullptr, nullptr);
     EVP_PKEY *key = derive_key(secret);
-    bool is_own = authority != NULL && X509_check_private_key(authority, key) == 1 &&
+    bool is_own = authority != nullptr && X509_check_private_key(authority, key) == 1 &&
                   X509_verify(authority, key) == 1;
     EVP_PKEY_free(key);
     X509_free(authority);
@@ -176,15 +178,15 @@ bool authority_is_file_of(const struct secrets *secrets, struct cs_view text)
         return false;
     }
     BIO *rest = BIO_new_mem_buf(text.data, (int)text.bytes);
-    CHECK(rest != NULL);
+    CHECK(rest != nullptr);
     bool fits = true;
     for (uint32_t i = 0; i < secrets->count && fits; i++) {
         struct curve_pair port = secret_port_pair(&secrets->lines[i]);
         fits = memcmp(keys.keys[i], port.public_key, CURVE_KEY_BYTES) == 0 &&
                is_next_of(rest, &secrets->lines[i]);
     }
-    X509 *further = PEM_read_bio_X509(rest, NULL, NULL, NULL);
-    fits = fits && further == NULL;
+    X509 *further = PEM_read_bio_X509(rest, nullptr, nullptr, nullptr);
+    fits = fits && further == nullptr;
     X509_free(further);
     (void)BIO_free(rest);
     return fits;
@@ -201,17 +203,17 @@ static GENERAL_NAME *name_of_host(struct cs_view host)
         host.bytes--; // certificates have no trailing dot
     }
     if (host.bytes == 0 || host.bytes >= HOST_BYTES) {
-        return NULL;
+        return nullptr;
     }
     char text[HOST_BYTES] = "";
     memcpy(text, host.data, host.bytes);
     ASN1_OCTET_STRING *address = a2i_IPADDRESS(text);
-    int type = address != NULL ? GEN_IPADD : GEN_DNS;
+    int type = address != nullptr ? GEN_IPADD : GEN_DNS;
     ASN1_OCTET_STRING_free(address);
     if (type == GEN_DNS && strspn(text, LETTERS) != host.bytes) {
-        return NULL;
+        return nullptr;
     }
-    return a2i_GENERAL_NAME(NULL, NULL, NULL, type, text, 0);
+    return a2i_GENERAL_NAME(nullptr, nullptr, nullptr, type, text, 0);
 }
 
 static bool has_name(const GENERAL_NAMES *names, GENERAL_NAME *name)
@@ -227,11 +229,11 @@ static bool has_name(const GENERAL_NAMES *names, GENERAL_NAME *name)
 static void add_hosts(X509 *certificate, struct cs_view hosts)
 {
     GENERAL_NAMES *names = GENERAL_NAMES_new();
-    CHECK(names != NULL);
-    struct cs_view host = {0};
+    CHECK(names != nullptr);
+    struct cs_view host = {};
     while (text_take_part(&hosts, ' ', &host)) {
         GENERAL_NAME *name = name_of_host(host);
-        if (name == NULL || has_name(names, name)) {
+        if (name == nullptr || has_name(names, name)) {
             GENERAL_NAME_free(name);
             continue;
         }
@@ -251,15 +253,16 @@ static X509 *begin_server(const char *node_name,
                           int days,
                           EVP_PKEY **out_key)
 {
-    *out_key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", CURVE_NAME);
-    CHECK(*out_key != NULL);
+    *out_key = EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", CURVE_NAME);
+    CHECK(*out_key != nullptr);
     X509 *certificate = begin_certificate(*out_key, node_name);
     CHECK(ASN1_TIME_adj(X509_getm_notBefore(certificate), (time_t)now_s,
-                        -AUTHORITY_BACKDATED_DAYS, 0) != NULL &&
-          ASN1_TIME_adj(X509_getm_notAfter(certificate), (time_t)now_s, days, 0) != NULL);
-    add_extension(certificate, NULL, NID_basic_constraints, "critical,CA:FALSE");
-    add_extension(certificate, NULL, NID_key_usage, "critical,digitalSignature");
-    add_extension(certificate, NULL, NID_ext_key_usage, "serverAuth");
+                        -AUTHORITY_BACKDATED_DAYS, 0) != nullptr &&
+          ASN1_TIME_adj(X509_getm_notAfter(certificate), (time_t)now_s, days, 0) !=
+              nullptr);
+    add_extension(certificate, nullptr, NID_basic_constraints, "critical,CA:FALSE");
+    add_extension(certificate, nullptr, NID_key_usage, "critical,digitalSignature");
+    add_extension(certificate, nullptr, NID_ext_key_usage, "serverAuth");
     add_hosts(certificate, view_of_text(hosts));
     return certificate;
 }

@@ -9,7 +9,7 @@ static void *take(size_t bytes, const char *file, int line)
 {
     (void)file;
     (void)line;
-    return bytes == 0 ? NULL : alloc_bytes(bytes);
+    return bytes == 0 ? nullptr : alloc_bytes(bytes);
 }
 
 static void give(void *memory, const char *file, int line)
@@ -24,7 +24,7 @@ static void *resize(void *memory, size_t bytes, const char *file, int line)
 {
     if (bytes == 0) {
         give(memory, file, line);
-        return NULL;
+        return nullptr;
     }
     return alloc_resize(memory, bytes);
 }

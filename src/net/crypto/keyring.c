@@ -41,7 +41,7 @@ static void warn(struct keyring *keyring,
                  const char *event,
                  struct error *warning)
 {
-    for (char *at = warning->text; (at = strchr(at, '"')) != NULL;) {
+    for (char *at = warning->text; (at = strchr(at, '"')) != nullptr;) {
         *at = '\'';
     }
     escape_mask(warning->text, strlen(warning->text));
@@ -69,10 +69,10 @@ static bool is_private(const char *file, struct error *out_error)
 /* True if a directory above the file keeps other users out, whatever the file's own mode. */
 static bool is_sheltered(const char *file)
 {
-    char *path = realpath(file, NULL);
+    char *path = realpath(file, nullptr);
     bool is_closed = false;
-    for (char *slash = NULL;
-         path != NULL && !is_closed && (slash = strrchr(path, '/')) > path;) {
+    for (char *slash = nullptr;
+         path != nullptr && !is_closed && (slash = strrchr(path, '/')) > path;) {
         struct stat status;
         *slash = '\0';
         is_closed = stat(path, &status) == 0 && (status.st_mode & S_IXOTH) == 0;
@@ -84,7 +84,7 @@ static bool is_sheltered(const char *file)
 /* A running node only warns, because it must still be able to drop a leaked secret. */
 static void check_mode(struct keyring *keyring)
 {
-    struct error warning = {0};
+    struct error warning = {};
     (void)is_private(keyring->file, &warning);
     warn(keyring, LOG_LEVEL_WARN, "secret_exposed", &warning);
 }
@@ -94,10 +94,10 @@ struct keyring *keyring_open(const char *file, struct error *out_error)
     struct secrets secrets;
     if (!secrets_load(file, &secrets, out_error) ||
         (!is_sheltered(file) && !is_private(file, out_error))) {
-        return NULL;
+        return nullptr;
     }
     struct keyring *keyring = alloc_zeroed(1, sizeof *keyring);
-    CHECK(pthread_mutex_init(&keyring->mutex, NULL) == 0);
+    CHECK(pthread_mutex_init(&keyring->mutex, nullptr) == 0);
     keyring->file = file;
     keyring->secrets = secrets;
     keyring->seen = secrets;
@@ -109,10 +109,10 @@ struct keyring *keyring_open(const char *file, struct error *out_error)
 
 void keyring_close(struct keyring **keyring)
 {
-    if (*keyring != NULL) {
+    if (*keyring != nullptr) {
         CHECK(pthread_mutex_destroy(&(*keyring)->mutex) == 0);
         free(*keyring);
-        *keyring = NULL;
+        *keyring = nullptr;
     }
 }
 
@@ -149,12 +149,12 @@ void keyring_poll(struct keyring *keyring)
     struct secrets read;
     struct error error;
     if (!secrets_load(keyring->file, &read, &error)) {
-        read = (struct secrets){0};
+        read = (struct secrets){};
     }
     if (!are_equal(&read, &keyring->seen)) {
         keyring->seen = read;
     } else if (read.count == 0) {
-        struct error warning = {0};
+        struct error warning = {};
         (void)error_set(&warning,
                         "the secret file is unusable, so this node keeps its previous "
                         "secrets, and a restart would fail: %s",

@@ -28,14 +28,14 @@ void passwords_run(struct password_job *job)
     char setting[CRYPT_GENSALT_OUTPUT_SIZE] = "";
     bool is_new = job->hash[0] == '\0';
     if (is_new) {
-        (void)crypt_gensalt_rn("$2b$", job->cost, NULL, 0, setting, sizeof setting);
+        (void)crypt_gensalt_rn("$2b$", job->cost, nullptr, 0, setting, sizeof setting);
     } else {
         memcpy(setting, job->hash, sizeof job->hash);
         setting[VARIANT] = 'b';
     }
     const char *hash = crypt_rn(job->password, setting, data, sizeof *data);
     job->has_succeeded =
-        hash != NULL && strlen(hash) == PASSWORD_HASH_BYTES &&
+        hash != nullptr && strlen(hash) == PASSWORD_HASH_BYTES &&
         (is_new || CRYPTO_memcmp(hash, setting, PASSWORD_HASH_BYTES) == 0);
     if (is_new && job->has_succeeded) {
         memcpy(job->hash, hash, sizeof job->hash);
@@ -55,16 +55,16 @@ struct passwords *passwords_new(void)
 {
     struct passwords *passwords = alloc_zeroed(1, sizeof *passwords);
     passwords->pool = pool_new("passwords", LIMIT_THREADS, run);
-    CHECK(passwords->pool != NULL);
+    CHECK(passwords->pool != nullptr);
     return passwords;
 }
 
 void passwords_destroy(struct passwords **passwords)
 {
-    if (*passwords != NULL) {
+    if (*passwords != nullptr) {
         pool_destroy(&(*passwords)->pool);
         free(*passwords);
-        *passwords = NULL;
+        *passwords = nullptr;
     }
 }
 
@@ -89,8 +89,8 @@ bool passwords_start(struct passwords *passwords, const struct password_job *job
 bool passwords_take(struct passwords *passwords, struct password_job *out_job)
 {
     const struct password_job *job = pool_take(passwords->pool);
-    if (job != NULL) {
+    if (job != nullptr) {
         *out_job = *job;
     }
-    return job != NULL;
+    return job != nullptr;
 }

@@ -35,10 +35,10 @@ static bool
 add_line(const struct line *line, struct secrets *secrets, struct error *out_error)
 {
     struct cs_view rest = view_of(line->text, line->bytes);
-    struct cs_view digits = {0};
+    struct cs_view digits = {};
     (void)text_take_part(&rest, '#', &digits);
     digits = text_trim(digits);
-    struct secret secret = {0};
+    struct secret secret = {};
     if (digits.bytes == 0) {
         return true;
     }
@@ -68,7 +68,7 @@ bool secrets_parse(const char *file,
 {
     struct lines lines;
     struct line line;
-    *out_secrets = (struct secrets){0};
+    *out_secrets = (struct secrets){};
     if (!lines_begin(file, text, &lines, out_error)) {
         return false;
     }
@@ -99,7 +99,7 @@ static bool explain_unreadable(const char *file, int number, struct error *out_e
 static bool is_secret(const char *file)
 {
     const char *slash = strrchr(file, '/');
-    const char *name = slash != NULL ? slash + 1 : file;
+    const char *name = slash != nullptr ? slash + 1 : file;
     return strspn(name, "0123456789abcdefABCDEF") >= (size_t)2 * SECRET_BYTES;
 }
 
@@ -154,8 +154,8 @@ void secret_derive(const struct secret *secret,
         OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_INFO, info, (size_t)info_bytes),
         OSSL_PARAM_construct_end(),
     };
-    EVP_KDF *hkdf = EVP_KDF_fetch(NULL, "HKDF", NULL);
-    if (hkdf == NULL) { // every use of a secret begins here
+    EVP_KDF *hkdf = EVP_KDF_fetch(nullptr, "HKDF", nullptr);
+    if (hkdf == nullptr) { // every use of a secret begins here
         log_message("consens: OpenSSL offers no HKDF, so the secret cannot be used. Its "
                     "configuration (openssl.cnf, or OPENSSL_CONF) excludes the default "
                     "provider, and no other is installed. \"openssl list -providers\" "
@@ -164,7 +164,7 @@ void secret_derive(const struct secret *secret,
         _exit(EX_OSERR);
     }
     EVP_KDF_CTX *context = EVP_KDF_CTX_new(hkdf);
-    CHECK(context != NULL && EVP_KDF_derive(context, out, bytes, parameters) == 1);
+    CHECK(context != nullptr && EVP_KDF_derive(context, out, bytes, parameters) == 1);
     EVP_KDF_CTX_free(context);
     EVP_KDF_free(hkdf);
 }
@@ -220,7 +220,7 @@ struct token token_generate(const uint8_t server_key[CURVE_KEY_BYTES])
 
 void token_hash(const struct token *token, uint8_t out_hash[CREDENTIAL_BYTES])
 {
-    CHECK(SHA256(token->secret, sizeof token->secret, out_hash) != NULL);
+    CHECK(SHA256(token->secret, sizeof token->secret, out_hash) != nullptr);
 }
 
 struct token_digests token_digests_of(const struct token *token)

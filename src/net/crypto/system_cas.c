@@ -26,7 +26,7 @@ static const char *const BUNDLES[] = {
 static bool is_set(const char *variable)
 {
     const char *value = getenv(variable); // NOLINT(concurrency-mt-unsafe)
-    return value != NULL && value[0] != '\0';
+    return value != nullptr && value[0] != '\0';
 }
 
 static bool has_own_paths(void)

@@ -123,8 +123,8 @@ bool inbox_prepare_context(void *zmq_context)
 // The lock keeps the first connection waiting until the inbox knows the address.
 struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
 {
-    struct inbox *inbox = NULL;
-    struct listen_addresses addresses = {0};
+    struct inbox *inbox = nullptr;
+    struct listen_addresses addresses = {};
     (void)pthread_mutex_lock(&lock);
     if (listen_addresses_add(&addresses, socket, settings->endpoint)) {
         inbox = alloc_bytes(sizeof *inbox);
@@ -150,21 +150,21 @@ bool inbox_bind(struct inbox *inbox, void *socket, const char *endpoint)
 
 void inbox_close(struct inbox **inbox)
 {
-    if (*inbox == NULL) {
+    if (*inbox == nullptr) {
         return;
     }
     (void)pthread_mutex_lock(&lock);
     for (int descriptor = 0; descriptor <= (*inbox)->highest; descriptor++) {
         if (atomic_load(&accounts[descriptor].inbox) == *inbox) {
             note_closed(&accounts[descriptor].connection);
-            atomic_store(&accounts[descriptor].inbox, NULL);
+            atomic_store(&accounts[descriptor].inbox, nullptr);
             atomic_store(&accounts[descriptor].held, 0);
         }
     }
     LIST_REMOVE(*inbox, links);
     (void)pthread_mutex_unlock(&lock);
     free(*inbox);
-    *inbox = NULL;
+    *inbox = nullptr;
 }
 
 /* ---- the ROUTER's thread ---- */
@@ -172,7 +172,7 @@ void inbox_close(struct inbox **inbox)
 bool inbox_receive(struct inbox *inbox, void *socket, void *message)
 {
     int bytes = zmq_msg_recv(message, socket, ZMQ_DONTWAIT);
-    if (bytes < 0 || inbox == NULL) {
+    if (bytes < 0 || inbox == nullptr) {
         return bytes >= 0;
     }
     int descriptor = zmq_msg_get(message, ZMQ_SRCFD);
@@ -297,7 +297,7 @@ static void review_account(struct inbox *inbox, int descriptor)
 void inbox_review(struct inbox *inbox, struct polled_socket *router, uint64_t now_ms)
 {
     // The engine must not wait for an I/O thread; its next turn tries again.
-    if (inbox == NULL || now_ms < inbox->review_at_ms ||
+    if (inbox == nullptr || now_ms < inbox->review_at_ms ||
         pthread_mutex_trylock(&lock) != 0) {
         return;
     }
@@ -367,13 +367,13 @@ int inbox_accept(const struct address *local, int descriptor)
 {
     (void)pthread_mutex_lock(&lock);
     struct inbox *inbox = LIST_FIRST(&inboxes);
-    while (inbox != NULL && !listen_addresses_has(&inbox->addresses, local)) {
+    while (inbox != nullptr && !listen_addresses_has(&inbox->addresses, local)) {
         inbox = LIST_NEXT(inbox, links);
     }
-    if (inbox == NULL || !inbox->is_for_clients) {
+    if (inbox == nullptr || !inbox->is_for_clients) {
         socket_memory_exempt(descriptor);
     }
-    descriptor = inbox != NULL ? open_account(inbox, descriptor) : descriptor;
+    descriptor = inbox != nullptr ? open_account(inbox, descriptor) : descriptor;
     (void)pthread_mutex_unlock(&lock);
     return descriptor;
 }
@@ -384,14 +384,14 @@ int inbox_accept(const struct address *local, int descriptor)
 static struct inbox *enter(int descriptor)
 {
     if (descriptor < 0 || descriptor >= INBOX_DESCRIPTORS ||
-        atomic_load(&accounts[descriptor].inbox) == NULL) {
-        return NULL;
+        atomic_load(&accounts[descriptor].inbox) == nullptr) {
+        return nullptr;
     }
     (void)pthread_mutex_lock(&lock);
     struct inbox *inbox = atomic_load(&accounts[descriptor].inbox);
-    if (inbox == NULL || accounts[descriptor].connection.is_closed) {
+    if (inbox == nullptr || accounts[descriptor].connection.is_closed) {
         (void)pthread_mutex_unlock(&lock);
-        return NULL;
+        return nullptr;
     }
     return inbox;
 }
@@ -438,7 +438,7 @@ static bool pause_connection(struct inbox *inbox, struct connection *connection)
 bool inbox_allow_read(int descriptor, size_t *bytes)
 {
     struct inbox *inbox = enter(descriptor);
-    if (inbox == NULL) {
+    if (inbox == nullptr) {
         return true;
     }
     struct account *account = &accounts[descriptor];
@@ -463,7 +463,7 @@ bool inbox_allow_read(int descriptor, size_t *bytes)
     }
     (void)pthread_mutex_unlock(&lock);
     if (is_idle) {
-        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
+        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, nullptr);
     }
     errno = error;
     return error == 0;
@@ -528,7 +528,7 @@ static void replace_namesakes(const struct inbox *inbox, const struct connection
 bool inbox_note_read(int descriptor, struct cs_view bytes)
 {
     struct inbox *inbox = enter(descriptor);
-    if (inbox == NULL) {
+    if (inbox == nullptr) {
         return true;
     }
     struct account *account = &accounts[descriptor];

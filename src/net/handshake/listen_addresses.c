@@ -16,11 +16,11 @@ bool listen_addresses_add(struct listen_addresses *set,
     }
     char actual[ENDPOINT_BYTES] = "";
     size_t bytes = sizeof actual;
-    struct address address = {0};
-    struct error error = {0};
+    struct address address = {};
+    struct error error = {};
     CHECK(zmq_getsockopt(socket, ZMQ_LAST_ENDPOINT, actual, &bytes) == 0);
     set->addresses[set->count++] =
-        address_read("tcp://", actual, &address, &error) ? address : (struct address){0};
+        address_read("tcp://", actual, &address, &error) ? address : (struct address){};
     return true;
 }
 

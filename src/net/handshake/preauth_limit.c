@@ -75,7 +75,7 @@ static uint64_t count_acknowledged(const struct stranger *stranger)
 
 static void forget(struct stranger *stranger)
 {
-    atomic_store(&by_descriptor[stranger->descriptor], NULL);
+    atomic_store(&by_descriptor[stranger->descriptor], nullptr);
     TAILQ_REMOVE(&stranger->limit->strangers, stranger, links);
     preauth_remove(&stranger->limit->networks, &stranger->entry);
     stranger_count--;
@@ -126,7 +126,7 @@ static bool review(struct stranger *stranger)
 
 struct preauth_limit *preauth_limit_open(enum curve_port port, const char *endpoint)
 {
-    struct rlimit files = {0};
+    struct rlimit files = {};
     struct preauth_limit *preauth = alloc_zeroed(1, sizeof *preauth);
     preauth->address = address_of_text("tcp://", endpoint);
     CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
@@ -145,11 +145,11 @@ struct preauth_limit *preauth_limit_open(enum curve_port port, const char *endpo
 
 void preauth_limit_close(struct preauth_limit **preauth)
 {
-    if (*preauth == NULL) {
+    if (*preauth == nullptr) {
         return;
     }
-    struct stranger *stranger = NULL;
-    struct stranger *next = NULL;
+    struct stranger *stranger = nullptr;
+    struct stranger *next = nullptr;
     (void)pthread_mutex_lock(&lock);
     TAILQ_FOREACH_SAFE(stranger, &(*preauth)->strangers, links, next)
     {
@@ -158,7 +158,7 @@ void preauth_limit_close(struct preauth_limit **preauth)
     LIST_REMOVE(*preauth, links);
     (void)pthread_mutex_unlock(&lock);
     free(*preauth);
-    *preauth = NULL;
+    *preauth = nullptr;
 }
 
 void preauth_limit_review(struct preauth_limit *preauth, uint64_t now_ms)
@@ -168,8 +168,8 @@ void preauth_limit_review(struct preauth_limit *preauth, uint64_t now_ms)
         return;
     }
     preauth->review_at_ms = now_ms + REVIEW_INTERVAL_MS;
-    struct stranger *stranger = NULL;
-    struct stranger *next = NULL;
+    struct stranger *stranger = nullptr;
+    struct stranger *next = nullptr;
     TAILQ_FOREACH_SAFE(stranger, &preauth->strangers, links, next)
     {
         (void)review(stranger);
@@ -214,7 +214,7 @@ static void add_stranger(struct preauth_limit *preauth, int descriptor)
                                   .cookie = socket_identity(descriptor)};
     socket_format_host(&remote, stranger->address);
     struct stranger *previous = atomic_load(&by_descriptor[descriptor]);
-    if (previous != NULL) {
+    if (previous != nullptr) {
         conclude(previous, true);
     }
     preauth_add(&preauth->networks, &stranger->entry, &remote);
@@ -229,8 +229,8 @@ static void add_stranger(struct preauth_limit *preauth, int descriptor)
 static struct preauth_limit *find_limit(const struct address *local)
 {
     struct preauth_limit *preauth = LIST_FIRST(&limits);
-    while (preauth != NULL && (preauth->address.port != local->port ||
-                               !address_has_same_ip(&preauth->address, local))) {
+    while (preauth != nullptr && (preauth->address.port != local->port ||
+                                  !address_has_same_ip(&preauth->address, local))) {
         preauth = LIST_NEXT(preauth, links);
     }
     return preauth;
@@ -239,7 +239,7 @@ static struct preauth_limit *find_limit(const struct address *local)
 int preauth_limit_accept(int listener, struct sockaddr *out, socklen_t *bytes, int flags)
 {
     int descriptor = (int)syscall(SYS_accept4, listener, out, bytes, flags);
-    struct sockaddr_storage name = {0};
+    struct sockaddr_storage name = {};
     socklen_t name_bytes = sizeof name;
     if (descriptor < 0 ||
         getsockname(listener, (struct sockaddr *)&name, &name_bytes) != 0 ||
@@ -253,8 +253,8 @@ int preauth_limit_accept(int listener, struct sockaddr *out, socklen_t *bytes, i
     }
     (void)pthread_mutex_lock(&lock);
     struct preauth_limit *preauth = find_limit(&local);
-    bool is_refused = preauth != NULL && descriptor >= DESCRIPTORS_MAX;
-    if (preauth != NULL && !is_refused) {
+    bool is_refused = preauth != nullptr && descriptor >= DESCRIPTORS_MAX;
+    if (preauth != nullptr && !is_refused) {
         add_stranger(preauth, descriptor);
     }
     (void)pthread_mutex_unlock(&lock);
@@ -296,12 +296,12 @@ static bool may_pass(struct stranger *stranger, struct cs_view bytes)
 static bool passes_limit(int descriptor, struct cs_view bytes)
 {
     if (descriptor < 0 || descriptor >= DESCRIPTORS_MAX ||
-        atomic_load(&by_descriptor[descriptor]) == NULL) {
+        atomic_load(&by_descriptor[descriptor]) == nullptr) {
         return true;
     }
     (void)pthread_mutex_lock(&lock);
     struct stranger *stranger = atomic_load(&by_descriptor[descriptor]);
-    bool passes = stranger == NULL || may_pass(stranger, bytes);
+    bool passes = stranger == nullptr || may_pass(stranger, bytes);
     (void)pthread_mutex_unlock(&lock);
     return passes;
 }
@@ -312,7 +312,8 @@ ssize_t preauth_limit_recv(int descriptor, void *out, size_t bytes, int flags)
     if (!inbox_allow_read(descriptor, &bytes)) {
         return -1;
     }
-    ssize_t received = syscall(SYS_recvfrom, descriptor, out, bytes, flags, NULL, NULL);
+    ssize_t received =
+        syscall(SYS_recvfrom, descriptor, out, bytes, flags, nullptr, nullptr);
     if (received < 0 && errno != ECONNRESET) {
         return received;
     }

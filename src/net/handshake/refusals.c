@@ -33,15 +33,15 @@ static const struct {
     [REFUSED_UNDECIDED] = {"undecided",
                            "this node does not know the key, and cannot confirm that its "
                            "state is current. The client will try again",
-                           NULL},
+                           nullptr},
     [REFUSED_MALFORMED] = {"malformed",
                            "the bytes are not a CURVE handshake of ZeroMQ. Check that "
                            "the other side uses the right port",
-                           NULL},
+                           nullptr},
     [REFUSED_CROWDED] = {"crowded",
                          "too many handshakes are unfinished, so an old one was closed. "
                          "If this lasts, block the address in a firewall",
-                         NULL},
+                         nullptr},
 };
 
 static struct {
@@ -61,13 +61,13 @@ void refusals_note(enum curve_port port, enum refusal_reason reason, const char 
     if (!limit_may_log(&tallies[port][reason].logged_ms)) {
         return;
     }
-    const char *meaning = port == CURVE_PORT_PEER ? REASONS[reason].of_peer : NULL;
+    const char *meaning = port == CURVE_PORT_PEER ? REASONS[reason].of_peer : nullptr;
     log_line(LOG_LEVEL_WARN,
              "event=handshake_refused port=%s reason=%s address=%s total=%llu "
              "meaning=\"%s\"",
              curve_port_name(port), REASONS[reason].name, address,
              (unsigned long long)count,
-             meaning != NULL ? meaning : REASONS[reason].of_client);
+             meaning != nullptr ? meaning : REASONS[reason].of_client);
 }
 
 uint64_t refusals_count(enum curve_port port, enum refusal_reason reason)

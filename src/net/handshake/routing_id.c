@@ -25,7 +25,7 @@ static bool take_sized(struct cs_view *rest, size_t size_bytes, struct cs_view *
 
 static struct cs_view find_identity(struct cs_view command)
 {
-    struct cs_view identity = {0};
+    struct cs_view identity = {};
     struct cs_view name;
     struct cs_view value;
     bool is_ready = take_sized(&command, 1, &name) && view_is_text(name, "READY");
@@ -43,7 +43,7 @@ bool routing_id_feed(struct routing_id *id, struct cs_view bytes)
     }
     buffer_append(&id->opening, bytes.data, bytes.bytes);
     struct cs_view rest = view_of_buffer(&id->opening);
-    struct frames frames = {0};
+    struct frames frames = {};
     struct zmtp_frame frame;
     if (!frames_next(&frames, &rest, &frame) || frames.left_bytes > 0) {
         return false;
@@ -59,5 +59,5 @@ bool routing_id_feed(struct routing_id *id, struct cs_view bytes)
 void routing_id_fini(struct routing_id *id)
 {
     buffer_fini(&id->opening);
-    *id = (struct routing_id){0};
+    *id = (struct routing_id){};
 }

@@ -50,13 +50,13 @@ struct zap *zap_open(void *zmq_context, struct error *out_error)
 {
     struct zap *zap = alloc_zeroed(1, sizeof *zap);
     zap->socket.handle = zmq_socket(zmq_context, ZMQ_ROUTER);
-    if (zap->socket.handle == NULL ||
+    if (zap->socket.handle == nullptr ||
         zmq_bind(polled_use(&zap->socket), ZAP_ENDPOINT) != 0) {
         (void)error_set(out_error, "cannot open the socket that authenticates keys: %s",
                         zmq_strerror(zmq_errno()));
-        CHECK(zap->socket.handle == NULL || zmq_close(polled_use(&zap->socket)) == 0);
+        CHECK(zap->socket.handle == nullptr || zmq_close(polled_use(&zap->socket)) == 0);
         free(zap);
-        return NULL;
+        return nullptr;
     }
     socket_set(polled_use(&zap->socket), ZMQ_LINGER, 0);
     return zap;
@@ -64,14 +64,14 @@ struct zap *zap_open(void *zmq_context, struct error *out_error)
 
 void zap_close(struct zap **zap)
 {
-    if (*zap == NULL) {
+    if (*zap == nullptr) {
         return;
     }
     // zmq_close() releases the name asynchronously, but an engine that restarts needs it at once.
     (void)zmq_unbind(polled_use(&(*zap)->socket), ZAP_ENDPOINT);
     (void)zmq_close(polled_use(&(*zap)->socket));
     free(*zap);
-    *zap = NULL;
+    *zap = nullptr;
 }
 
 void zap_serve(struct zap *zap, enum curve_port port, zap_judge *judge, void *context)
@@ -164,7 +164,7 @@ static size_t receive_frames(struct zap *zap, struct frame out_frames[FRAMES])
     size_t count = 0;
     int has_more = 1;
     while (has_more) {
-        struct frame frame = {0};
+        struct frame frame = {};
         size_t option_bytes = sizeof has_more;
         int bytes =
             zmq_recv(polled_use(&zap->socket), frame.data, FRAME_BYTES, ZMQ_DONTWAIT);
@@ -187,7 +187,7 @@ static enum curve_port find_port(const struct zap *zap, const char *domain)
 {
     int port = 0;
     while (port < CURVE_PORTS &&
-           (zap->ports[port].judge == NULL ||
+           (zap->ports[port].judge == nullptr ||
             strcmp(domain, curve_port_name((enum curve_port)port)) != 0)) {
         port++;
     }
@@ -197,7 +197,7 @@ static enum curve_port find_port(const struct zap *zap, const char *domain)
 void zap_receive(struct zap *zap, uint64_t now_ms)
 {
     for (int i = 0; i < ZAP_TURN_REQUESTS; i++) {
-        struct frame frames[FRAMES] = {0};
+        struct frame frames[FRAMES] = {};
         size_t count = receive_frames(zap, frames);
         if (count == 0) {
             return;

@@ -38,7 +38,7 @@ static void publish_oldest(const struct admission_queue *line)
 {
     const struct place *first = TAILQ_FIRST(&line->waiting);
     atomic_store(&line->admission->oldest_ms[line->index],
-                 first != NULL ? first->since_ms : 0);
+                 first != nullptr ? first->since_ms : 0);
 }
 
 bool admission_enter(struct admission_queue *line, struct place *place, uint64_t now_ms)
@@ -98,8 +98,8 @@ bool admission_is_due(struct admission_queue *line, uint64_t now_ms)
 struct place *admission_next(struct admission_queue *line)
 {
     struct place *first = TAILQ_FIRST(&line->waiting);
-    if (first == NULL || !take_place(line, first->since_ms)) {
-        return NULL;
+    if (first == nullptr || !take_place(line, first->since_ms)) {
+        return nullptr;
     }
     end_wait(first);
     return first;
@@ -107,7 +107,7 @@ struct place *admission_next(struct admission_queue *line)
 
 void admission_leave(struct place *place)
 {
-    if (place->line == NULL) {
+    if (place->line == nullptr) {
         return;
     }
     if (place->is_waiting) {
@@ -118,7 +118,7 @@ void admission_leave(struct place *place)
             place->is_in_reserve ? &admission->reserve_count : &admission->count, 1);
     }
     place->line->count--;
-    *place = (struct place){0};
+    *place = (struct place){};
 }
 
 /*

@@ -59,7 +59,7 @@ static bool publish(struct certificates *all,
                     struct error *out_error)
 {
     SSL_CTX *context = tls_context_new(identity, client_cas, out_error);
-    if (context == NULL) {
+    if (context == nullptr) {
         return false;
     }
     if (all->settings->as_etcd.is_on) {
@@ -98,7 +98,7 @@ static bool check_dates(struct certificates *all,
                         const struct tls_identity *next,
                         struct error *out_error)
 {
-    if (all->identity.chain == NULL || is_valid_at(next, all->polled_s) ||
+    if (all->identity.chain == nullptr || is_valid_at(next, all->polled_s) ||
         !is_valid_at(&all->identity, all->polled_s)) {
         return true;
     }
@@ -128,7 +128,7 @@ static bool lacks_advertised_hosts(const struct settings *settings, X509 *certif
     struct {
         bool is_listed;
         bool is_covered;
-    } remote = {0}, local = {0};
+    } remote = {}, local = {};
     for (struct cs_view item; as_etcd_take_item(&rest, &item);) {
         struct advertised url;
         struct error unused;
@@ -146,7 +146,7 @@ static bool load_identity(struct certificates *all,
                           const struct pem_file *key,
                           struct error *out_error)
 {
-    struct tls_identity identity = {0};
+    struct tls_identity identity = {};
     if (!pem_parse_identity(certificate, key, &identity, out_error)) {
         return false;
     }
@@ -186,14 +186,14 @@ static bool load_client_cas(struct certificates *all,
                             struct error *out_error)
 {
     STACK_OF(X509_CRL) *earlier_crls = all->crls;
-    STACK_OF(X509_CRL) *crls = NULL;
-    if (crl->path[0] != '\0' && (crls = pem_parse_crls(crl, out_error)) == NULL) {
+    STACK_OF(X509_CRL) *crls = nullptr;
+    if (crl->path[0] != '\0' && (crls = pem_parse_crls(crl, out_error)) == nullptr) {
         return false;
     }
     all->crls = crls;
     STACK_OF(X509) *client_cas =
         pem_is_blank(file) ? sk_X509_new_null() : pem_parse_certificates(file, out_error);
-    if (client_cas == NULL || !publish(all, &all->identity, client_cas, out_error)) {
+    if (client_cas == nullptr || !publish(all, &all->identity, client_cas, out_error)) {
         pem_free_certificates(client_cas);
         pem_free_crls(crls);
         all->crls = earlier_crls;
@@ -329,7 +329,7 @@ static void report(struct source *source,
                    int64_t now_s,
                    struct cert_expiry_report *out)
 {
-    struct error warning = {0};
+    struct error warning = {};
     uint32_t state = cert_expiry_find_state(source->expiry, now_s);
     atomic_store(&out->until_s, source->expiry.until_s);
     atomic_store(&out->is_stale, source->is_stale);
@@ -347,7 +347,7 @@ struct certificates *
 certificates_open(const struct settings *settings, int64_t now_s, struct error *out_error)
 {
     struct certificates *all = alloc_bytes(sizeof *all);
-    CHECK(settings->keyring != NULL || settings->tls_certificate[0] != '\0');
+    CHECK(settings->keyring != nullptr || settings->tls_certificate[0] != '\0');
     *all = (struct certificates){.settings = settings,
                                  .lock = PTHREAD_MUTEX_INITIALIZER,
                                  .generation = 1};
@@ -364,8 +364,8 @@ certificates_open(const struct settings *settings, int64_t now_s, struct error *
 void certificates_close(struct certificates **certificates)
 {
     struct certificates *all = *certificates;
-    *certificates = NULL;
-    if (all == NULL) {
+    *certificates = nullptr;
+    if (all == nullptr) {
         return;
     }
     SSL_CTX_free(all->context);
@@ -417,7 +417,7 @@ SSL *certificates_new_ssl(struct certificates *certificates, uint64_t *out_gener
     CHECK(pthread_mutex_lock(&certificates->lock) == 0);
     SSL *ssl = SSL_new(certificates->context);
     CHECK(pthread_mutex_unlock(&certificates->lock) == 0);
-    CHECK(ssl != NULL);
+    CHECK(ssl != nullptr);
     return ssl;
 }
 

@@ -31,7 +31,7 @@ static int supply_path(int is_good, X509_STORE_CTX *trial)
         return is_good;
     }
     STACK_OF(X509) *path = X509_chain_up_ref(X509_STORE_CTX_get_app_data(trial));
-    CHECK(path != NULL);
+    CHECK(path != nullptr);
     X509_STORE_CTX_set0_verified_chain(trial, path);
     X509_STORE_CTX_set_error(trial, X509_V_OK);
     return 1;
@@ -42,13 +42,13 @@ static bool verify_path(const struct search *search)
 {
     X509_STORE_CTX *check = search->check;
     X509_STORE_CTX *trial = X509_STORE_CTX_new();
-    CHECK(trial != NULL &&
+    CHECK(trial != nullptr &&
           X509_STORE_CTX_init(trial, X509_STORE_CTX_get0_store(check),
-                              sk_X509_value(search->path, 0), NULL) == 1);
+                              sk_X509_value(search->path, 0), nullptr) == 1);
     CHECK(X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(trial),
                                  X509_STORE_CTX_get0_param(check)) == 1);
     CHECK(X509_STORE_CTX_set_app_data(trial, search->path) == 1);
-    X509_STORE_CTX_set0_trusted_stack(trial, NULL);
+    X509_STORE_CTX_set0_trusted_stack(trial, nullptr);
     X509_STORE_CTX_set_verify_cb(trial, supply_path);
     bool is_good = search->verify(trial);
     X509_STORE_CTX_set_error(check, X509_STORE_CTX_get_error(trial));

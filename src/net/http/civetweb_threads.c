@@ -53,7 +53,7 @@ static thread_local bool is_worker;
 static void pause_briefly(void)
 {
     const struct timespec pause = {.tv_nsec = 1000000L};
-    (void)nanosleep(&pause, NULL);
+    (void)nanosleep(&pause, nullptr);
 }
 
 /* ---- civetweb's callbacks ---------------------------------------------------------- */
@@ -72,7 +72,7 @@ static bool admit(void *context)
 static void *begin_thread(const struct mg_context *context, int thread_type)
 {
     struct civetweb_threads *threads = mg_get_user_data(context);
-    struct feed *feed = NULL;
+    struct feed *feed = nullptr;
     fatal_signals_prepare_thread();
     if (thread_type == WORKER_THREAD) {
         uint32_t index = atomic_fetch_add(&threads->feed_count, 1);
@@ -89,7 +89,7 @@ static void *begin_thread(const struct mg_context *context, int thread_type)
         is_master = true;
         atomic_store(&threads->has_master, true);
     } else {
-        return NULL;
+        return nullptr;
     }
     (void)atomic_fetch_add(&threads->started_count, 1);
     return feed;
@@ -101,7 +101,7 @@ static void end_thread(const struct mg_context *context, int thread_type, void *
     (void)thread_type;
     // A civetweb that has inserted a callback calls this in place of begin_thread().
     if (is_worker) {
-        seam_replace_recv(NULL, NULL);
+        seam_replace_recv(nullptr, nullptr);
         worker_end(((struct feed *)feed)->worker);
     }
 }
@@ -109,7 +109,7 @@ static void end_thread(const struct mg_context *context, int thread_type, void *
 static struct feed *feed_of(const struct mg_connection *conn)
 {
     struct feed *feed = mg_get_thread_pointer(conn);
-    CHECK(feed != NULL);
+    CHECK(feed != nullptr);
     return feed;
 }
 
@@ -151,10 +151,10 @@ static int log_civetweb(const struct mg_connection *conn, const char *message)
 static bool has_option(const char *name)
 {
     const struct mg_option *option = mg_get_valid_options();
-    while (option->name != NULL && strcmp(option->name, name) != 0) {
+    while (option->name != nullptr && strcmp(option->name, name) != 0) {
         option++;
     }
-    return option->name != NULL;
+    return option->name != nullptr;
 }
 
 static void start_civetweb(struct civetweb_threads *threads, uint32_t size)
@@ -178,8 +178,8 @@ static void start_civetweb(struct civetweb_threads *threads, uint32_t size)
         "access_control_allow_methods", "",
         "access_control_allow_headers", "",
         // After 1.16, civetweb would start its workers only on demand.
-        has_option("prespawn_threads") ? "prespawn_threads" : NULL, count_text,
-        NULL,
+        has_option("prespawn_threads") ? "prespawn_threads" : nullptr, count_text,
+        nullptr,
     };
     // clang-format on
     // A later civetweb may have further callbacks, and must find them NULL.
@@ -193,7 +193,7 @@ static void start_civetweb(struct civetweb_threads *threads, uint32_t size)
     }};
     seam_catch_listen(&threads->civetweb_socket);
     threads->civetweb = mg_start(callbacks, threads, options);
-    seam_catch_listen(NULL);
+    seam_catch_listen(nullptr);
 }
 
 // civetweb silently runs with fewer workers than configured, and even without its master thread.
@@ -281,10 +281,10 @@ bool civetweb_threads_start(struct http *http, struct error *out_error)
     if (threads->unconnected >= 0) {
         start_civetweb(threads, size);
     }
-    bool has_started = threads->civetweb != NULL;
+    bool has_started = threads->civetweb != nullptr;
     // civetweb checks its options and listens before it starts a thread.
     bool lacks_listen = threads->unconnected >= 0 && threads->civetweb_socket < 0;
-    http->threads = has_started ? threads : NULL;
+    http->threads = has_started ? threads : nullptr;
     if (!has_started) {
         destroy(threads);
     }
@@ -316,6 +316,6 @@ bool civetweb_threads_stop(struct civetweb_threads **threads)
     CHECK(eventfd_write(stopping->unconnected, UINT32_MAX) == 0);
     mg_stop(stopping->civetweb);
     destroy(stopping);
-    *threads = NULL;
+    *threads = nullptr;
     return true;
 }

@@ -117,7 +117,7 @@ static void scan(struct connection *connection)
 // Appends to the input. Returns as read() does.
 static ssize_t receive_piece(struct connection *connection)
 {
-    if (connection->tls != NULL) {
+    if (connection->tls != nullptr) {
         return tls_receive(connection->tls, &connection->input);
     }
     uint8_t piece[PIECE_BYTES];
@@ -162,19 +162,19 @@ void connection_await_body(struct connection *connection, size_t body_bytes)
 
 bool connection_lacks_tls(const struct connection *connection)
 {
-    return connection->tls == NULL && connection->role.requires_tls;
+    return connection->tls == nullptr && connection->role.requires_tls;
 }
 
 bool connection_has_input(const struct connection *connection)
 {
     return connection->input.bytes > 0 ||
-           (connection->tls != NULL && tls_has_partial_input(connection->tls));
+           (connection->tls != nullptr && tls_has_partial_input(connection->tls));
 }
 
 size_t connection_count_bytes(const struct connection *connection)
 {
     size_t bytes = connection->input.capacity_bytes + connection->reserved_bytes;
-    if (connection->tls != NULL) {
+    if (connection->tls != nullptr) {
         bytes += TLS_STATE_BYTES;
         bytes += tls_has_partial_input(connection->tls) ? TLS_PARTIAL_BYTES : 0;
     }
@@ -184,7 +184,7 @@ size_t connection_count_bytes(const struct connection *connection)
 void connection_begin_closing(struct connection *connection)
 {
     tls_destroy(connection->tls);
-    connection->tls = NULL;
+    connection->tls = nullptr;
     (void)shutdown(connection->descriptor, SHUT_WR);
     buffer_fini(&connection->input);
 }
@@ -217,7 +217,7 @@ ssize_t connection_receive_body(struct connection *connection, size_t bytes)
     struct cs_buffer *input = &connection->input;
     input->bytes = connection->head_bytes;
     connection->taken_bytes = 0;
-    if (connection->tls != NULL || bytes <= PIECE_BYTES) {
+    if (connection->tls != nullptr || bytes <= PIECE_BYTES) {
         return receive_piece(connection);
     }
     bytes = bytes < BODY_PIECE_BYTES ? bytes : BODY_PIECE_BYTES;
@@ -228,7 +228,7 @@ ssize_t connection_receive_body(struct connection *connection, size_t bytes)
 
 ssize_t connection_send(int descriptor, struct tls *tls, struct cs_view bytes)
 {
-    return tls != NULL
+    return tls != nullptr
                ? tls_send(tls, bytes)
                : send(descriptor, bytes.data, bytes.bytes, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
@@ -299,7 +299,7 @@ void connection_keep_alive(int descriptor, int interval_s, int limit_option, int
 
 bool connection_notice_end(struct connection *connection)
 {
-    bool may_read = connection->tls != NULL &&
+    bool may_read = connection->tls != nullptr &&
                     connection_unread(connection).bytes < CONNECTION_HEAD_BYTES_MAX;
     if (may_read) {
         (void)receive_piece(connection);

@@ -40,7 +40,7 @@ struct connection *connection_limit_find_idle(struct connection *oldest,
                     larger(descriptors_used(DESCRIPTORS_HTTP) / 2, CONNECTION_LIMIT_MIN);
     struct connection *victim = oldest;
     struct connection *other = victim;
-    for (int i = 0; i < SHARE_CANDIDATES && other != NULL; i++) {
+    for (int i = 0; i < SHARE_CANDIDATES && other != nullptr; i++) {
         uint64_t weight = share_weight(&other->share);
         if (weight > share_weight(&victim->share) &&
             (clock_now_ms() - other->since_ms >= grace_ms || weight > half)) {

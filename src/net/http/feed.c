@@ -16,7 +16,7 @@ static const char *const known_methods[] = {
 static size_t guess_body(const struct feed *feed, struct cs_view unread)
 {
     bool may_be_body = unread.bytes <= sizeof feed->filler &&
-                       memmem(unread.data, unread.bytes, "\r\n\r\n", 4) == NULL;
+                       memmem(unread.data, unread.bytes, "\r\n\r\n", 4) == nullptr;
     return may_be_body ? unread.bytes : 0;
 }
 
@@ -55,16 +55,16 @@ size_t feed_read(void *feed_pointer, void *out, size_t bytes)
         memset(out, 0, bytes);
         return bytes;
     }
-    if (feed->serving == NULL && !feed->is_at_end && feed->test <= FEED_PASSED) {
+    if (feed->serving == nullptr && !feed->is_at_end && feed->test <= FEED_PASSED) {
         feed->serving = await_head(feed);
-        feed->is_dismissed = feed->serving == NULL;
+        feed->is_dismissed = feed->serving == nullptr;
         feed->parser.base = out;
         feed->fed_bytes = 0;
         feed->early_bytes =
             feed->is_dismissed ? 0 : guess_body(feed, connection_unread(feed->serving));
     }
     const struct connection *serving = feed->serving;
-    return serving == NULL
+    return serving == nullptr
                ? 0
                : put_head(feed, view_of(serving->input.data, serving->head_bytes), out,
                           bytes);
@@ -73,7 +73,7 @@ size_t feed_read(void *feed_pointer, void *out, size_t bytes)
 static void fail_test(struct feed *feed)
 {
     buffer_fini(&feed->probe.input);
-    feed->serving = NULL;
+    feed->serving = nullptr;
     feed->test = FEED_MISREAD;
 }
 
@@ -124,7 +124,7 @@ skip_body(struct feed *feed, struct mg_connection *conn, const struct framing *f
 static void begin_job(struct feed *feed, const struct job_head *head)
 {
     struct connection *connection = feed->serving;
-    feed->serving = NULL;
+    feed->serving = nullptr;
     if (feed->test == FEED_PASSED) {
         worker_serve(feed->worker, connection, head);
     } else if (probe_has_passed(feed->probe_index, connection, head)) {
@@ -137,7 +137,7 @@ static void begin_job(struct feed *feed, const struct job_head *head)
 static void
 serve(struct feed *feed, struct mg_connection *conn, const struct mg_request_info *info)
 {
-    struct job_head head = {0};
+    struct job_head head = {};
     struct framing *framing = &head.framing;
     if (!parse_head(&feed->parser, info, &head.request, framing, &head.refusal)) {
         head.request.refusal = &head.refusal;
@@ -153,7 +153,7 @@ serve(struct feed *feed, struct mg_connection *conn, const struct mg_request_inf
 
 void feed_serve(struct feed *feed, struct mg_connection *conn)
 {
-    if (feed->serving == NULL) {
+    if (feed->serving == nullptr) {
         return;
     }
     if (lacks_layout(feed) && !probe_find_fields(mg_get_request_info(conn),
@@ -169,15 +169,15 @@ void feed_serve(struct feed *feed, struct mg_connection *conn)
 // civetweb sets the target before it has found the end of it, and the version only afterwards.
 static bool has_request_line(const struct mg_request_info *info)
 {
-    return info->http_version != NULL;
+    return info->http_version != nullptr;
 }
 
 // Serves a request whose target civetweb does not understand.
 static void serve_unrouted(struct feed *feed, struct mg_connection *conn)
 {
     struct mg_request_info info = *info_of(feed, conn);
-    info.local_uri_raw = NULL; // these two may belong to an earlier request
-    info.query_string = NULL;
+    info.local_uri_raw = nullptr; // these two may belong to an earlier request
+    info.query_string = nullptr;
     feed->is_at_end = true;
     serve(feed, conn, &info);
 }
@@ -185,17 +185,18 @@ static void serve_unrouted(struct feed *feed, struct mg_connection *conn)
 void feed_end_connection(struct feed *feed, struct mg_connection *conn)
 {
     const struct mg_request_info *info = mg_get_request_info(conn);
-    if (feed->serving != NULL && lacks_layout(feed)) {
+    if (feed->serving != nullptr && lacks_layout(feed)) {
         fail_test(feed);
     }
-    if (feed->serving != NULL && has_request_line(info) && info->local_uri_raw == NULL) {
+    if (feed->serving != nullptr && has_request_line(info) &&
+        info->local_uri_raw == nullptr) {
         serve_unrouted(feed, conn);
     }
     if (feed->serving == &feed->probe) {
         fail_test(feed); // a client would get no reply
-    } else if (feed->serving != NULL) {
+    } else if (feed->serving != nullptr) {
         worker_close(feed->worker, feed->serving);
-        feed->serving = NULL;
+        feed->serving = nullptr;
     }
     if (feed->test == FEED_UNTESTED) {
         feed->test = FEED_BYPASSED;
@@ -222,15 +223,15 @@ static bool has_unknown_method(const struct mg_request_info *info)
 static bool may_be_valid(const char *target)
 {
     return parse_is_absolute(target) ||
-           (target[0] == '/' &&
-            (strcasestr(target, "%0a") != NULL || strcasestr(target, "%0d") != NULL));
+           (target[0] == '/' && (strcasestr(target, "%0a") != nullptr ||
+                                 strcasestr(target, "%0d") != nullptr));
 }
 
 void feed_serve_error(struct feed *feed, struct mg_connection *conn, int status)
 {
     const struct mg_request_info *info = mg_get_request_info(conn);
     struct job_head head = {.request.refusal = &head.refusal};
-    if (feed->serving == NULL || lacks_layout(feed)) {
+    if (feed->serving == nullptr || lacks_layout(feed)) {
         return; // civetweb is stopping, or fails its test
     }
     if (status == 400 && has_unknown_method(info)) {

@@ -32,13 +32,13 @@ struct h2_connection *h2_connection_new(struct connection *connection)
                                  .input = connection->input};
     share_set_file(&h2->share, DESCRIPTORS_GRPC);
     memcpy(h2->address, connection->address, sizeof h2->address);
-    if (h2->tls != NULL) {
+    if (h2->tls != nullptr) {
         h2->client_name = tls_copy_client_name(h2->tls, h2->name_bytes);
     }
     connection->descriptor = -1;
-    connection->tls = NULL;
-    connection->share = (struct share){0};
-    connection->input = (struct cs_buffer){0};
+    connection->tls = nullptr;
+    connection->share = (struct share){};
+    connection->input = (struct cs_buffer){};
     connection_keep_alive(h2->descriptor, PROBE_S, TCP_USER_TIMEOUT,
                           LIMIT_HTTP_STREAM_UNREAD_MS);
     return h2;
@@ -47,7 +47,7 @@ struct h2_connection *h2_connection_new(struct connection *connection)
 void h2_connection_destroy(struct h2_connection **h2)
 {
     struct h2_connection *ending = *h2;
-    *h2 = NULL;
+    *h2 = nullptr;
     // First, because the next connection with this descriptor would join its counter.
     limit_return(&ending->share);
     tls_destroy(ending->tls);
@@ -59,7 +59,7 @@ void h2_connection_destroy(struct h2_connection **h2)
 bool h2_connection_receive(struct h2_connection *h2, struct cs_buffer *out)
 {
     ssize_t got = 0;
-    if (h2->tls != NULL) {
+    if (h2->tls != nullptr) {
         got = tls_receive(h2->tls, out);
     } else {
         got = read(h2->descriptor, buffer_extend(out, READ_BYTES), READ_BYTES);
@@ -82,7 +82,7 @@ bool h2_connection_send(struct h2_connection *h2, struct cs_view *bytes)
 
 void h2_connection_end(struct h2_connection *h2)
 {
-    if (h2->tls != NULL) {
+    if (h2->tls != nullptr) {
         tls_end(h2->tls);
     }
     (void)shutdown(h2->descriptor, SHUT_WR);

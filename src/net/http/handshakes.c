@@ -35,14 +35,14 @@ bool handshakes_init(struct handshakes *all)
     for (int phase = 0; phase < PHASES; phase++) {
         TAILQ_INIT(&all->lists[phase]);
     }
-    all->poll = all->certificates != NULL ? epoll_create1(EPOLL_CLOEXEC) : -1;
+    all->poll = all->certificates != nullptr ? epoll_create1(EPOLL_CLOEXEC) : -1;
     if (all->poll >= 0 && all->thread_count > 1) {
         all->pool = pool_new("tls", all->thread_count, compute);
-        return all->pool != NULL &&
+        return all->pool != nullptr &&
                epoll_ctl(all->poll, EPOLL_CTL_ADD, pool_descriptor(all->pool),
                          &(struct epoll_event){.events = EPOLLIN}) == 0;
     }
-    return all->certificates == NULL || all->poll >= 0;
+    return all->certificates == nullptr || all->poll >= 0;
 }
 
 void handshakes_fini(struct handshakes *all)
@@ -78,11 +78,11 @@ void handshakes_remove(struct handshakes *all, struct connection *connection)
 {
     TAILQ_REMOVE(&all->lists[connection->handshake.phase], connection, handshake.links);
     if (connection->handshake.phase == PHASE_BEGUN) {
-        (void)epoll_ctl(all->poll, EPOLL_CTL_DEL, connection->descriptor, NULL);
+        (void)epoll_ctl(all->poll, EPOLL_CTL_DEL, connection->descriptor, nullptr);
         all->count--;
         all->beginning_count -= connection->handshake.is_polled ? 0 : 1;
     }
-    if (connection->handshake.job.data != NULL) {
+    if (connection->handshake.job.data != nullptr) {
         pool_recall(all->pool, &connection->handshake.job);
     }
 }
@@ -93,7 +93,7 @@ static struct connection *find_waiting(const struct handshakes *all,
 {
     struct connection *oldest = TAILQ_FIRST(&all->lists[phase]);
     uint64_t overload_ms = (uint64_t)OVERLOAD_GRACES * all->grace_ms;
-    if (oldest == NULL || clock_now_ms() - oldest->handshake.since_ms < overload_ms) {
+    if (oldest == nullptr || clock_now_ms() - oldest->handshake.since_ms < overload_ms) {
         return oldest;
     }
     return TAILQ_LAST(&all->lists[phase], connection_list);
@@ -102,11 +102,11 @@ static struct connection *find_waiting(const struct handshakes *all,
 struct connection *handshakes_find_next(const struct handshakes *all)
 {
     if (!TAILQ_EMPTY(&all->lists[PHASE_WAITING])) {
-        return all->count < all->count_max ? find_waiting(all, PHASE_WAITING) : NULL;
+        return all->count < all->count_max ? find_waiting(all, PHASE_WAITING) : nullptr;
     }
     return all->count < all->count_max - all->count_max / RESERVED_PART
                ? find_waiting(all, PHASE_WAITING_EXCESS)
-               : NULL;
+               : nullptr;
 }
 
 // Begins none while the threads have enough to do, so that a later client can still pass a crowd.
@@ -114,16 +114,16 @@ struct connection *handshakes_find_due(const struct handshakes *all)
 {
     return all->beginning_count <= BEGINNING_PER_THREAD * all->thread_count
                ? handshakes_find_next(all)
-               : NULL;
+               : nullptr;
 }
 
 // The oldest begun handshake if it has taken `age_ms`, for the listener's timeout; or NULL.
 struct connection *handshakes_find_older(const struct handshakes *all, uint64_t age_ms)
 {
     struct connection *oldest = TAILQ_FIRST(&all->lists[PHASE_BEGUN]);
-    return oldest != NULL && clock_now_ms() - oldest->handshake.since_ms >= age_ms
+    return oldest != nullptr && clock_now_ms() - oldest->handshake.since_ms >= age_ms
                ? oldest
-               : NULL;
+               : nullptr;
 }
 
 // The handshakes closed as stalled since the last calm period. Many end the patience with crowds.
@@ -138,13 +138,13 @@ struct connection *handshakes_find_stalled(const struct handshakes *all)
 {
     bool has_small = !TAILQ_EMPTY(&all->lists[PHASE_WAITING]);
     if ((!has_small && TAILQ_EMPTY(&all->lists[PHASE_WAITING_EXCESS])) ||
-        handshakes_find_next(all) != NULL) {
-        return NULL;
+        handshakes_find_next(all) != nullptr) {
+        return nullptr;
     }
     struct connection *victim = TAILQ_FIRST(&all->lists[PHASE_BEGUN]);
     struct connection *excess = victim;
     uint32_t older_small_count = 0;
-    while (excess != NULL && !excess->handshake.is_excess) {
+    while (excess != nullptr && !excess->handshake.is_excess) {
         excess = TAILQ_NEXT(excess, handshake.links);
         older_small_count++;
     }
@@ -155,14 +155,14 @@ struct connection *handshakes_find_stalled(const struct handshakes *all)
     bool do_many_stall = count_stalled(all) >= handshakes_share(all);
     bool is_crowd_kept_out = do_many_stall && older_small_count >= all->count_max / 2;
     bool is_excused = !is_crowd_kept_out && now_ms - all->finished_ms < patient_ms;
-    if (victim == NULL ||
+    if (victim == nullptr ||
         (!is_excused && now_ms - victim->handshake.since_ms >= patient_ms)) {
         return victim;
     }
-    victim = excess != NULL ? excess : victim;
+    victim = excess != nullptr ? excess : victim;
     bool is_patient = !has_small && !do_many_stall;
     return !is_patient && now_ms - victim->handshake.since_ms >= all->grace_ms ? victim
-                                                                               : NULL;
+                                                                               : nullptr;
 }
 
 // The listener has closed a stalled handshake. After many, it closes further ones sooner.
@@ -174,14 +174,14 @@ void handshakes_note_stalled(struct handshakes *all)
 
 struct connection *handshakes_take_ready(const struct handshakes *all)
 {
-    struct connection *done = all->pool != NULL ? pool_take(all->pool) : NULL;
-    if (done != NULL) {
-        done->handshake.job.data = NULL;
+    struct connection *done = all->pool != nullptr ? pool_take(all->pool) : nullptr;
+    if (done != nullptr) {
+        done->handshake.job.data = nullptr;
         return done;
     }
     struct epoll_event event;
     return all->count > 0 && epoll_wait(all->poll, &event, 1, 0) == 1 ? event.data.ptr
-                                                                      : NULL;
+                                                                      : nullptr;
 }
 
 enum tls_step handshakes_step(struct handshakes *all, struct connection *connection)
@@ -199,10 +199,10 @@ enum tls_step handshakes_step(struct handshakes *all, struct connection *connect
     }
     if (!connection->handshake.has_result) {
         connection->handshake.job.data = connection;
-        if (all->pool != NULL && pool_give(all->pool, &connection->handshake.job)) {
+        if (all->pool != nullptr && pool_give(all->pool, &connection->handshake.job)) {
             return TLS_WANTS_INPUT;
         }
-        connection->handshake.job.data = NULL;
+        connection->handshake.job.data = nullptr;
         compute(connection);
     }
     enum tls_step step = connection->handshake.result;

@@ -39,13 +39,13 @@ struct host_head host_head_of(const struct http_request *request)
 
 struct cs_view host_of(const struct http_request *request)
 {
-    struct cs_view host = {0};
+    struct cs_view host = {};
     for (size_t i = 0; i < request->field_count; i++) {
         if (text_equals_any_case(request->fields[i].name, "Host")) {
             host = request->fields[i].value;
         }
     }
-    return request->host.data != NULL ? request->host : host;
+    return request->host.data != nullptr ? request->host : host;
 }
 
 uint32_t host_default_port(const struct http_request *request)
@@ -60,7 +60,7 @@ static bool is_well_formed(struct cs_view host)
         uint8_t byte = host.data[i];
         bool is_good = (byte >= 'a' && byte <= 'z') || (byte >= '0' && byte <= '9') ||
                        (byte >= 'A' && byte <= 'Z') ||
-                       (byte != '\0' && strchr("-._~:[]%!$&'()*+,;=", byte) != NULL);
+                       (byte != '\0' && strchr("-._~:[]%!$&'()*+,;=", byte) != nullptr);
         if (!is_good) {
             return false;
         }
@@ -70,7 +70,7 @@ static bool is_well_formed(struct cs_view host)
 
 static bool is_from_browser(const struct host_head *head)
 {
-    return head->origin.data != NULL || head->site.data != NULL;
+    return head->origin.data != nullptr || head->site.data != nullptr;
 }
 
 // Browsers treat a host as an IPv4 address exactly if its last label is a number.
@@ -116,7 +116,7 @@ static bool is_trusted(struct cs_view name, const char *names)
         return true;
     }
     struct cs_view rest = view_of_text(names);
-    struct cs_view own = {0};
+    struct cs_view own = {};
     bool is_found = false;
     while (!is_found && text_take_part(&rest, ' ', &own)) {
         own = without_port(own);
@@ -147,19 +147,19 @@ check_name(struct cs_view host, const struct settings *settings, struct refusal 
 // The URL of the requesting page, if the browser may take that page for the node's own.
 static struct cs_view find_own_page(const struct host_head *head)
 {
-    if (head->site.data == NULL) {
+    if (head->site.data == nullptr) {
         return head->origin;
     }
     if (!view_is_text(head->site, "same-origin")) {
-        return view_of(NULL, 0);
+        return view_of(nullptr, 0);
     }
-    return head->origin.data != NULL ? head->origin : head->referer;
+    return head->origin.data != nullptr ? head->origin : head->referer;
 }
 
 // An absolute target overrides the field (RFC 9112, section 3.2.2).
 static struct cs_view find_host(const struct host_head *head)
 {
-    return head->target.data != NULL ? head->target : head->host;
+    return head->target.data != nullptr ? head->target : head->host;
 }
 
 static bool
@@ -186,12 +186,12 @@ bool host_check(const struct host_head *head,
         return check_page(page, settings, refusal);
     }
     bool has_tls_proxy =
-        head->site.data != NULL && text_starts_any_case(page, "https://");
+        head->site.data != nullptr && text_starts_any_case(page, "https://");
     if (!head->is_tls && !has_tls_proxy && !check_name(host, settings, refusal)) {
         return false;
     }
     // A page with the policy no-referrer hides its name from its own origin, too.
-    if (head->site.data == NULL && view_is_text(page, "null")) {
+    if (head->site.data == nullptr && view_is_text(page, "null")) {
         return refuse(refusal, CS_FORBIDDEN,
                       "the web page hides its origin (Origin: null): serve it with "
                       "Referrer-Policy: same-origin");
@@ -219,7 +219,7 @@ static bool is_same_origin(const struct host_head *head)
     struct cs_view site = head->site;
     struct cs_view origin = head->origin;
     struct cs_view host = head->host;
-    if (site.data != NULL) {
+    if (site.data != nullptr) {
         return view_is_text(site, "same-origin") || view_is_text(site, "none");
     }
     // Over plain HTTP there is no Sec-Fetch-Site, and a proxy may have rewritten Host.

@@ -61,7 +61,7 @@ static bool open_certificates(const struct settings *settings,
         return true;
     }
     *out = certificates_open(settings, clock_wall_s(), out_error);
-    return *out != NULL;
+    return *out != nullptr;
 }
 
 static void give_connection(void *context, struct connection *connection)
@@ -79,7 +79,7 @@ static bool make_workers(struct http *http)
     }
     for (uint32_t i = 0; i < http->worker_count; i++) {
         http->workers[i] = worker_new(http, i);
-        if (http->workers[i] == NULL) {
+        if (http->workers[i] == nullptr) {
             return false;
         }
     }
@@ -103,8 +103,8 @@ start_threads(struct http *http, const struct ports *ports, struct error *out_er
     } else {
         ports_close(ports);
     }
-    http->streams = http->listener == NULL ? NULL : streams_start(http->listener);
-    if (http->streams == NULL) {
+    http->streams = http->listener == nullptr ? nullptr : streams_start(http->listener);
+    if (http->streams == nullptr) {
         thread_error_format("its HTTP threads", EAGAIN, out_error->text,
                             sizeof out_error->text);
         return false;
@@ -114,7 +114,7 @@ start_threads(struct http *http, const struct ports *ports, struct error *out_er
 
 static void alert_workers(const struct http *http)
 {
-    for (uint32_t i = 0; i < http->worker_count && http->workers[i] != NULL; i++) {
+    for (uint32_t i = 0; i < http->worker_count && http->workers[i] != nullptr; i++) {
         worker_alert(http->workers[i]);
     }
 }
@@ -122,12 +122,13 @@ static void alert_workers(const struct http *http)
 static void destroy(struct http *http)
 {
     atomic_store(&http->is_stopping, true);
-    if (http->listener != NULL) {
+    if (http->listener != nullptr) {
         listener_stop(http->listener);
     }
     atomic_store(&http->is_ending, true);
     alert_workers(http);
-    bool has_no_threads = http->threads == NULL || civetweb_threads_stop(&http->threads);
+    bool has_no_threads =
+        http->threads == nullptr || civetweb_threads_stop(&http->threads);
     streams_stop(&http->streams);
     if (!has_no_threads) {
         return;
@@ -135,7 +136,7 @@ static void destroy(struct http *http)
     for (uint32_t i = 0; i < http->worker_count; i++) {
         worker_destroy(&http->workers[i]);
     }
-    if (http->listener != NULL) {
+    if (http->listener != nullptr) {
         listener_destroy(&http->listener);
     }
     (void)mg_exit_library();
@@ -147,7 +148,7 @@ bool http_try_certificates(const struct settings *settings,
                            int *out_exit_code,
                            struct error *out_error)
 {
-    struct certificates *certificates = NULL;
+    struct certificates *certificates = nullptr;
     bool is_usable = open_certificates(settings, &certificates, out_exit_code, out_error);
     certificates_close(&certificates);
     return is_usable;
@@ -173,14 +174,14 @@ struct http *http_start(const struct settings *settings,
                         int *out_exit_code,
                         struct error *out_error)
 {
-    struct certificates *certificates = NULL;
+    struct certificates *certificates = nullptr;
     if (!open_certificates(settings, &certificates, out_exit_code, out_error)) {
-        return NULL;
+        return nullptr;
     }
     struct ports ports;
     if (!open_ports(settings, &ports, out_exit_code, out_error)) {
         certificates_close(&certificates);
-        return NULL;
+        return nullptr;
     }
     struct http *http = alloc_bytes(sizeof(*http));
     *http =
@@ -194,14 +195,14 @@ struct http *http_start(const struct settings *settings,
     if (!start_threads(http, &ports, out_error)) {
         *out_exit_code = HTTP_EXIT_OS_ERROR;
         destroy(http);
-        return NULL;
+        return nullptr;
     }
     return http;
 }
 
 void http_refresh(struct http *http, struct cert_expiry_report out[CERT_EXPIRY_SUBJECTS])
 {
-    if (http->certificates != NULL) {
+    if (http->certificates != nullptr) {
         certificates_refresh(http->certificates, clock_wall_s(), out);
     }
 }
@@ -224,15 +225,15 @@ void http_stop(struct http **http)
 {
     const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
     struct http *stopping = *http;
-    *http = NULL;
-    if (stopping == NULL) {
+    *http = nullptr;
+    if (stopping == nullptr) {
         return;
     }
     atomic_store(&stopping->is_stopping, true);
     alert_workers(stopping);
     uint64_t started_ms = clock_now_ms();
     while (is_serving(stopping) && clock_now_ms() - started_ms < STOP_MS) {
-        (void)nanosleep(&pause, NULL);
+        (void)nanosleep(&pause, nullptr);
     }
     destroy(stopping);
 }

@@ -73,7 +73,7 @@ static enum job_outcome send_unsent(struct job *job)
 
 static enum job_outcome fetch_more(struct job *job)
 {
-    struct refusal ignored = {0};
+    struct refusal ignored = {};
     enum http_step step =
         tls_check_client(job->connection->tls, &ignored) && !job->connection->is_reset
             ? job->handler->read_more(job->exchange, &job->unsent)
@@ -98,7 +98,7 @@ static enum job_outcome send_reply(struct job *job)
     }
     if (job->following.bytes > 0) {
         job->unsent = job->following;
-        job->following = view_of(NULL, 0);
+        job->following = view_of(nullptr, 0);
         return JOB_GOES_ON;
     }
     if (job->more_bytes > 0) {
@@ -121,7 +121,7 @@ static enum job_outcome begin_reply(struct job *job)
     const struct http_reply *reply = &copy;
     copy.is_stranger = job->connection->is_stranger;
     struct cs_buffer *out = &job->host->out;
-    bool has_body = reply->content_fields != NULL && !job->request.is_head;
+    bool has_body = reply->content_fields != nullptr && !job->request.is_head;
     bool is_apart =
         has_body && reply->body.bytes > COPIED_BYTES_MAX && !reply->is_stranger;
     job->is_replying = true;
@@ -144,13 +144,13 @@ static enum job_outcome begin_reply(struct job *job)
         (void)connection_send_at_once(job->connection, job->unsent);
         return JOB_CLOSES;
     }
-    job->following = is_apart ? reply->body : view_of(NULL, 0);
+    job->following = is_apart ? reply->body : view_of(nullptr, 0);
     job->more_bytes = has_body ? reply->more_bytes : 0;
     job->step = send_reply;
     enum job_outcome outcome = send_unsent(job);
     if (job->unsent.bytes > 0) {
         job->out = *out;
-        *out = (struct cs_buffer){0};
+        *out = (struct cs_buffer){};
     }
     return outcome;
 }
@@ -169,8 +169,8 @@ static bool begin_discarding(struct job *job, bool may_wait)
         return false;
     }
     if (may_wait && !job->request.has_whole_body &&
-        (job->place.line != NULL || admission_enter(&job->host->lines[SERVER_REGULAR],
-                                                    &job->place, clock_now_ms()))) {
+        (job->place.line != nullptr || admission_enter(&job->host->lines[SERVER_REGULAR],
+                                                       &job->place, clock_now_ms()))) {
         job->body.deadline_ms = BODY_DEADLINE_MS;
     }
     return true;
@@ -236,13 +236,13 @@ static enum job_outcome begin_stream(struct job *job)
 static enum job_outcome respond(struct job *job)
 {
     // A long poll may have been applied, so the front decides on its reply.
-    if (job->plan.pool == HTTP_POOL_LONG_POLL && job->request.refusal == NULL &&
-        job->request.distrust == NULL &&
+    if (job->plan.pool == HTTP_POOL_LONG_POLL && job->request.refusal == nullptr &&
+        job->request.distrust == nullptr &&
         !tls_check_client(job->connection->tls, &job->refusal)) {
         job->request.distrust = &job->refusal;
     }
     const struct http_reply *reply = job->reply = job->handler->respond(job->exchange);
-    if (reply == NULL) {
+    if (reply == nullptr) {
         return JOB_WAITS;
     }
     // A front that demands no credential does not know that the port has refused its client.
@@ -251,12 +251,12 @@ static enum job_outcome respond(struct job *job)
     if (!is_stranger) {
         connection_end_visit(job->connection);
     }
-    if (reply->stream != NULL) {
+    if (reply->stream != nullptr) {
         return begin_stream(job);
     }
     // The small body of a refused request is discarded, so that the connection can be reused.
     bool must_close = job->refusal.must_close || reply->must_close || is_stranger;
-    return !must_close && job->body.name == NULL && begin_discarding(job, true)
+    return !must_close && job->body.name == nullptr && begin_discarding(job, true)
                ? go_to(job, discard_and_reply)
                : begin_reply(job);
 }
@@ -283,7 +283,7 @@ static enum job_outcome begin_body(struct job *job)
 {
     const struct http_plan *plan = &job->plan;
     const struct framing *framing = &job->body.framing;
-    if (plan->body_name == NULL) {
+    if (plan->body_name == nullptr) {
         return begin_discarding(job, !plan->is_stranger) ? go_to(job, expect_no_body)
                                                          : refuse_body(job);
     }
@@ -328,7 +328,7 @@ static bool enter_long_poll(struct job *job, uint64_t now_ms)
     struct limit_claim claim = {
         RESOURCE_HTTP_POLLS,
         .caller = {view_of_text(job->request.address), .user = job->plan.user}};
-    if (job->place.line != NULL || admission_enter(line, &job->place, now_ms) ||
+    if (job->place.line != nullptr || admission_enter(line, &job->place, now_ms) ||
         admission_enter_reserve(line, &job->place, &claim)) {
         job->share = limit_hold(&claim);
         return true;
@@ -348,7 +348,7 @@ static bool enter_long_poll(struct job *job, uint64_t now_ms)
 static bool enter_regular(struct job *job, uint64_t now_ms)
 {
     struct admission_queue *line = &job->host->lines[SERVER_REGULAR];
-    if (job->plan.pool == HTTP_POOL_NONE || job->place.line != NULL ||
+    if (job->plan.pool == HTTP_POOL_NONE || job->place.line != nullptr ||
         admission_enter(line, &job->place, now_ms)) {
         return true;
     }
@@ -376,7 +376,7 @@ static enum job_outcome admit(struct job *job)
     if (!job->request.is_overdue) {
         // Planning it again costs less than keeping thousands of exchanges.
         job->handler->finish(job->exchange);
-        job->exchange = NULL;
+        job->exchange = nullptr;
         admission_await(line, &job->place, now_ms);
         job->step = await_admission;
         return JOB_WAITS;
@@ -400,8 +400,9 @@ static enum job_outcome make_plan(struct job *job)
     if (step == HTTP_STEP_LATER) {
         return JOB_WAITS;
     }
-    return step == HTTP_STEP_DONE && job->request.refusal == NULL ? admit(job)
-                                                                  : go_to(job, respond);
+    return step == HTTP_STEP_DONE && job->request.refusal == nullptr
+               ? admit(job)
+               : go_to(job, respond);
 }
 
 static bool check_transport(struct job *job)
@@ -412,7 +413,7 @@ static bool check_transport(struct job *job)
                                 "this node accepts only HTTPS: use https://");
     }
     if (!tls_check_client(tls, &job->refusal)) {
-        job->request.client_name = (struct cs_view){0};
+        job->request.client_name = (struct cs_view){};
         return false;
     }
     return true;
@@ -421,13 +422,13 @@ static bool check_transport(struct job *job)
 static enum job_outcome begin_exchange(struct job *job)
 {
     const struct framing *framing = &job->body.framing;
-    if (job->request.refusal == NULL && !check_transport(job)) {
+    if (job->request.refusal == nullptr && !check_transport(job)) {
         job->request.refusal = &job->refusal;
     }
     job->request.has_whole_body =
         !framing->is_chunked &&
         framing->content_bytes <= connection_unread(job->connection).bytes;
-    job->plan = (struct http_plan){0};
+    job->plan = (struct http_plan){};
     job->exchange = job->handler->begin(
         job->host->sessions[job->connection->role.is_etcd], &job->request);
     return go_to(job, make_plan);
@@ -475,7 +476,7 @@ static enum http_presence check_client(struct http_client *client, bool is_long_
         probe(job);
     }
     if (connection->is_reset || (is_long_poll && connection->has_hung_up) ||
-        job->request.distrust != NULL) {
+        job->request.distrust != nullptr) {
         return HTTP_GONE;
     }
     return job->probed_ms != 0 && clock_now_ms() - job->probed_ms < RESET_MS
@@ -488,7 +489,7 @@ static enum http_presence check_client(struct http_client *client, bool is_long_
 // Keeps the difference between an absent and an empty text.
 static struct cs_view copy_text(uint8_t **to, struct cs_view text)
 {
-    if (text.data == NULL) {
+    if (text.data == nullptr) {
         return text;
     }
     uint8_t *copy = memcpy(*to, text.data, text.bytes);
@@ -529,9 +530,9 @@ job_new(struct job_host *host, struct connection *connection, const struct job_h
     struct http *http = host->http;
     uint8_t name[TLS_NAME_BYTES];
     struct job *job =
-        copy_request(&head->request, connection->tls != NULL
+        copy_request(&head->request, connection->tls != nullptr
                                          ? tls_copy_client_name(connection->tls, name)
-                                         : view_of(NULL, 0));
+                                         : view_of(nullptr, 0));
     job->client = (struct http_client){.check = check_client,
                                        .descriptor = connection->descriptor,
                                        .memo = &connection->memo};
@@ -543,12 +544,12 @@ job_new(struct job_host *host, struct connection *connection, const struct job_h
     job->body.framing = head->framing;
     job->request.address = connection->address;
     job->request.descriptor = connection->descriptor;
-    job->request.is_tls = connection->tls != NULL;
+    job->request.is_tls = connection->tls != nullptr;
     job->request.is_stranger = connection->is_stranger;
     job->request.is_metrics_port = connection->role.is_metrics;
     job->request.client = &job->client;
     job->request.is_stopping = &http->is_stopping;
-    if (head->request.refusal != NULL) {
+    if (head->request.refusal != nullptr) {
         job->refusal = head->refusal;
         job->request.refusal = &job->refusal;
     }
@@ -580,7 +581,7 @@ enum job_outcome job_advance(struct job *job)
         if (is_login && job->step == respond) {
             admission_leave(&job->place);
         }
-        job->is_login = is_login && job->place.line == NULL;
+        job->is_login = is_login && job->place.line == nullptr;
         job->host->login_count += job->is_login;
     }
     return outcome;
@@ -588,7 +589,7 @@ enum job_outcome job_advance(struct job *job)
 
 void job_destroy(struct job *job)
 {
-    if (job->exchange != NULL) {
+    if (job->exchange != nullptr) {
         job->handler->finish(job->exchange);
     }
     admission_leave(&job->place);

@@ -35,7 +35,7 @@ static bool read_numeric(const char *text, struct address *out)
     char host[ADDRESS_TEXT_BYTES];
     struct error unused;
     (void)snprintf(host, sizeof host, "%.*s", parts.host_bytes, text);
-    const bool is_any_port = parts.port != NULL && strcmp(parts.port, "0") == 0;
+    const bool is_any_port = parts.port != nullptr && strcmp(parts.port, "0") == 0;
     return (is_any_port ? address_read_host(host, 0, out, &unused)
                         : address_read("", text, out, &unused)) &&
            out->name[0] == '\0';

@@ -81,7 +81,7 @@ arm(const struct listener *listener, int operation, int descriptor, void *data)
 // For a connection that leaves the listener without an event.
 static void disarm(const struct listener *listener, const struct connection *connection)
 {
-    CHECK(epoll_ctl(listener->poll, EPOLL_CTL_DEL, connection->descriptor, NULL) == 0);
+    CHECK(epoll_ctl(listener->poll, EPOLL_CTL_DEL, connection->descriptor, nullptr) == 0);
 }
 
 static void count_input(struct listener *listener, struct connection *connection)
@@ -138,7 +138,7 @@ static void hand_over(struct listener *listener, struct connection *connection)
     unlist(listener, connection);
     preauth_remove(&listener->strangers, &connection->stranger);
     if (h2_connection_is_wanted(connection)) {
-        (void)epoll_ctl(listener->poll, EPOLL_CTL_DEL, connection->descriptor, NULL);
+        (void)epoll_ctl(listener->poll, EPOLL_CTL_DEL, connection->descriptor, nullptr);
         listener->workers.take_h2(listener->workers.h2_context,
                                   h2_connection_new(connection));
         connection_destroy(connection);
@@ -191,7 +191,7 @@ static void receive(struct listener *listener, struct connection *connection)
     }
     if (!is_open) {
         // Some clients check the name only after the handshake.
-        if (connection->tls != NULL) {
+        if (connection->tls != nullptr) {
             tls_explain(connection->tls, connection->address, &listener->log);
         }
         close_held(listener, connection);
@@ -235,16 +235,16 @@ static void step_handshake(struct listener *listener, struct connection *connect
 static bool step_handshakes(struct listener *listener)
 {
     struct connection *connection = handshakes_take_ready(&listener->handshakes);
-    bool was_ready = connection != NULL;
+    bool was_ready = connection != nullptr;
     if (was_ready) {
         step_handshake(listener, connection);
     }
     connection = handshakes_find_due(&listener->handshakes);
-    if (connection != NULL) {
+    if (connection != nullptr) {
         step_handshake(listener, connection);
     }
-    return was_ready || handshakes_find_due(&listener->handshakes) != NULL ||
-           handshakes_find_stalled(&listener->handshakes) != NULL;
+    return was_ready || handshakes_find_due(&listener->handshakes) != nullptr ||
+           handshakes_find_stalled(&listener->handshakes) != nullptr;
 }
 
 /* ---- limits ------------------------------------------------------------------------ */
@@ -270,9 +270,9 @@ static void evict(struct listener *listener, struct connection *connection)
 static void expire(struct listener *listener, enum state state, uint32_t limit_ms)
 {
     uint64_t now_ms = clock_now_ms();
-    struct connection *next = NULL;
+    struct connection *next = nullptr;
     for (struct connection *oldest = TAILQ_FIRST(&listener->held[state]);
-         oldest != NULL && now_ms - oldest->since_ms >= limit_ms; oldest = next) {
+         oldest != nullptr && now_ms - oldest->since_ms >= limit_ms; oldest = next) {
         next = TAILQ_NEXT(oldest, links);
         if (oldest->input.bytes == 0) {
             evict(listener, oldest);
@@ -288,10 +288,10 @@ static void expire(struct listener *listener, enum state state, uint32_t limit_m
 static struct connection *
 find_oldest(const struct listener *listener, enum state first, enum state last)
 {
-    struct connection *oldest = NULL;
+    struct connection *oldest = nullptr;
     for (uint32_t state = first; state <= last; state++) {
         struct connection *one = TAILQ_FIRST(&listener->held[state]);
-        if (one != NULL && (oldest == NULL || one->since_ms < oldest->since_ms)) {
+        if (one != nullptr && (oldest == nullptr || one->since_ms < oldest->since_ms)) {
             oldest = one;
         }
     }
@@ -307,16 +307,16 @@ static void enforce_limits(struct listener *listener)
     expire(listener, FIRST_HEAD, limits->first_head_ms);
     expire(listener, LATER_HEAD, limits->later_head_ms);
     expire(listener, HANDSHAKE, QUEUED_TIMES * limits->handshake_ms);
-    struct connection *late = NULL;
+    struct connection *late = nullptr;
     while ((late = handshakes_find_older(&listener->handshakes, limits->handshake_ms)) !=
-           NULL) {
+           nullptr) {
         handshakes_note_stalled(&listener->handshakes);
         evict(listener, late);
     }
     expire(listener, SENDING, limits->idle_ms);
     expire(listener, CLOSING, limits->closing_ms);
     struct connection *stalled = handshakes_find_stalled(&listener->handshakes);
-    if (stalled != NULL) {
+    if (stalled != nullptr) {
         handshakes_note_stalled(&listener->handshakes);
         evict(listener, stalled);
     }
@@ -335,7 +335,7 @@ static void enforce_limits(struct listener *listener)
 static bool is_replaceable(const struct listener *listener,
                            const struct connection *connection)
 {
-    return connection != NULL &&
+    return connection != nullptr &&
            clock_now_ms() - connection->since_ms >= listener->limits.grace_ms;
 }
 
@@ -347,11 +347,11 @@ static struct connection *find_victim(const struct listener *listener)
     if (!is_replaceable(listener, victim)) {
         enum state first = strangers->count > strangers->share ? ESTABLISHED : IDLE;
         victim = find_oldest(listener, first, CLOSING);
-        victim = victim != NULL && victim->state == IDLE
+        victim = victim != nullptr && victim->state == IDLE
                      ? connection_limit_find_idle(victim, listener->limits.grace_ms)
                      : victim;
     }
-    return is_replaceable(listener, victim) ? victim : NULL;
+    return is_replaceable(listener, victim) ? victim : nullptr;
 }
 
 // True if a connection must close. Also counts their memory; that of strangers has its own limit.
@@ -373,7 +373,7 @@ static bool make_room(struct listener *listener)
 {
     while (is_crowded(listener)) {
         struct connection *victim = find_victim(listener);
-        if (victim == NULL) {
+        if (victim == nullptr) {
             return false;
         }
         limit_count_closed_connection();
@@ -404,7 +404,7 @@ static void adopt(struct listener *listener,
 static bool accept_some(struct listener *listener, const struct port *port)
 {
     for (int i = 0; i < ACCEPTS_MAX; i++) {
-        struct sockaddr_storage address = {0};
+        struct sockaddr_storage address = {};
         if (!make_room(listener) || !socket_memory_may_accept()) {
             return false;
         }
@@ -478,7 +478,7 @@ static void *run(void *context)
         busy_turns = count == EVENTS_MAX ? (busy_turns + 1) % BUSY_TURNS_MAX : 0;
         has_handshake = busy_turns > 0 || step_handshakes(listener);
     }
-    return NULL;
+    return nullptr;
 }
 
 /* ---- other threads ----------------------------------------------------------------- */
@@ -488,7 +488,7 @@ static bool poll_handshakes(struct listener *listener)
     struct handshakes *handshakes = &listener->handshakes;
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = handshakes};
     return handshakes_init(handshakes) &&
-           (handshakes->certificates == NULL ||
+           (handshakes->certificates == nullptr ||
             epoll_ctl(listener->poll, EPOLL_CTL_ADD, handshakes->poll, &event) == 0);
 }
 
@@ -524,12 +524,12 @@ struct listener *listener_start(const struct ports *ports,
         TAILQ_INIT(&listener->held[state]);
     }
     if (!poll_handshakes(listener) || listener->poll < 0 || !poll_ports(listener) ||
-        pthread_create(&listener->thread, NULL, run, listener) != 0) {
+        pthread_create(&listener->thread, nullptr, run, listener) != 0) {
         handshakes_fini(&listener->handshakes);
         (void)close(listener->poll);
         ports_close(ports);
         free(listener);
-        return NULL;
+        return nullptr;
     }
     return listener;
 }
@@ -538,16 +538,16 @@ void listener_stop(struct listener *listener)
 {
     atomic_store(&listener->is_ending, true);
     (void)shutdown(listener->ports.items[0].socket, SHUT_RD); // wakes the thread
-    CHECK(pthread_join(listener->thread, NULL) == 0);
+    CHECK(pthread_join(listener->thread, nullptr) == 0);
     ports_close(&listener->ports);
 }
 
 void listener_destroy(struct listener **listener)
 {
     struct listener *ending = *listener;
-    struct connection *connection = NULL;
-    struct connection *next = NULL;
-    *listener = NULL;
+    struct connection *connection = nullptr;
+    struct connection *next = nullptr;
+    *listener = nullptr;
     for (int state = 0; state < STATES; state++) {
         TAILQ_FOREACH_SAFE(connection, &ending->held[state], links, next)
         {

@@ -59,11 +59,11 @@ static void split_target(const struct mg_request_info *info, struct http_request
 {
     request->path = view_of_text(info->local_uri_raw);
     request->query = view_of_text(info->query_string);
-    if (info->request_uri[0] == '/' && info->local_uri_raw != NULL) {
+    if (info->request_uri[0] == '/' && info->local_uri_raw != nullptr) {
         return;
     }
     struct cs_view query = view_of_text(info->request_uri);
-    struct cs_view path = {0};
+    struct cs_view path = {};
     (void)text_take_part(&query, '?', &path);
     size_t skipped = scheme_bytes(path);
     if (skipped > 0) {
@@ -72,7 +72,7 @@ static void split_target(const struct mg_request_info *info, struct http_request
         skipped += request->host.bytes;
         path = view_of(path.data + skipped, path.bytes - skipped);
     }
-    if (info->local_uri_raw == NULL) {
+    if (info->local_uri_raw == nullptr) {
         request->path = path.bytes > 0 ? path : view_of_text("/");
         request->query = query;
     }
@@ -88,7 +88,7 @@ static bool has_plain_request_line(const struct mg_request_info *info)
 {
     // civetweb has replaced the '?' before a query by NUL.
     const char *target_end =
-        end_of(info->query_string != NULL ? info->query_string : info->request_uri);
+        end_of(info->query_string != nullptr ? info->query_string : info->request_uri);
     return info->request_uri == end_of(info->request_method) + 1 &&
            info->http_version == target_end + strlen(" HTTP/");
 }
@@ -132,7 +132,7 @@ static bool read_field(const struct mg_header *header,
         if (!text_equals_any_case(name, known_names[i])) {
             continue;
         }
-        if (i < CONNECTION && known[i].data != NULL) {
+        if (i < CONNECTION && known[i].data != nullptr) {
             return refuse_and_close(refusal, CS_MALFORMED, "the header %s is given twice",
                                     known_names[i]);
         }
@@ -144,7 +144,7 @@ static bool read_field(const struct mg_header *header,
 
 static bool list_has(struct cs_view list, const char *word)
 {
-    struct cs_view item = {0};
+    struct cs_view item = {};
     while (text_take_part(&list, ',', &item)) {
         if (text_equals_any_case(text_trim(item), word)) {
             return true;
@@ -168,12 +168,12 @@ static bool read_framing(const struct cs_view known[KNOWN],
     // This also catches a head that civetweb truncated after the request line, which
     // measure_head() misses if white space follows the version. With HTTP/1.0 such a head has no
     // Connection field, so the connection closes.
-    if (known[HOST].data == NULL && !framing->is_http_1_0) {
+    if (known[HOST].data == nullptr && !framing->is_http_1_0) {
         return refuse_and_close(refusal, CS_MALFORMED,
                                 "the header Host is missing: HTTP/1.1 requires it");
     }
-    framing->is_chunked = coding.data != NULL;
-    if (framing->is_chunked && length.data != NULL) {
+    framing->is_chunked = coding.data != nullptr;
+    if (framing->is_chunked && length.data != nullptr) {
         return refuse_and_close(
             refusal, CS_MALFORMED,
             "the request has both Content-Length and Transfer-Encoding");
@@ -184,11 +184,11 @@ static bool read_framing(const struct cs_view known[KNOWN],
             refusal, CS_MALFORMED,
             "unsupported Transfer-Encoding: only chunked is supported, with HTTP/1.1");
     }
-    if (length.data != NULL && (!text_parse_u64(length, &framing->content_bytes) ||
-                                framing->content_bytes > INT64_MAX)) {
+    if (length.data != nullptr && (!text_parse_u64(length, &framing->content_bytes) ||
+                                   framing->content_bytes > INT64_MAX)) {
         return refuse_and_close(refusal, CS_MALFORMED, "Content-Length is not a number");
     }
-    if (known[EXPECT].data != NULL && !framing->is_http_1_0) {
+    if (known[EXPECT].data != nullptr && !framing->is_http_1_0) {
         if (!text_equals_any_case(known[EXPECT], "100-continue")) {
             return refuse_and_close(refusal, CS_MALFORMED,
                                     "unsupported Expect: only 100-continue is supported");
@@ -242,7 +242,7 @@ bool parse_head(struct parser *parser,
                 struct framing *out_framing,
                 struct refusal *refusal)
 {
-    struct cs_view known[KNOWN] = {0};
+    struct cs_view known[KNOWN] = {};
     *out_framing =
         (struct framing){.is_http_1_0 = strcmp(info->http_version, "1.0") == 0};
     request->method = view_of_text(info->request_method);
@@ -281,6 +281,6 @@ bool parse_head(struct parser *parser,
     out_framing->head_bytes = bytes;
     out_framing->is_keep_alive =
         wants_keep_alive(known[CONNECTION], out_framing->is_http_1_0);
-    out_framing->offers_upgrade = known[UPGRADE].data != NULL;
+    out_framing->offers_upgrade = known[UPGRADE].data != nullptr;
     return true;
 }

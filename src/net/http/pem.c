@@ -50,7 +50,7 @@ void pem_read(struct pem_file *file)
 
 void pem_fini(struct pem_file *file)
 {
-    if (file->content.data != NULL) {
+    if (file->content.data != nullptr) {
         OPENSSL_cleanse(file->content.data, file->content.bytes);
     }
     buffer_fini(&file->content);
@@ -82,18 +82,18 @@ static BIO *open_content(const struct pem_file *file, struct error *out_error)
         (void)error_set(out_error, "cannot read %s (%s): %s", file->path, file->setting,
                         file->error == ESPIPE ? "it is not a regular file"
                                               : files_strerror(file->error).text);
-        return NULL;
+        return nullptr;
     }
     if (file->content.bytes == 0) {
         (void)reject(file, "is empty", out_error);
-        return NULL;
+        return nullptr;
     }
     if (utf8_is_utf16(view_of_buffer(&file->content))) {
         (void)reject(file, "is UTF-16; save it as UTF-8", out_error);
-        return NULL;
+        return nullptr;
     }
     BIO *content = BIO_new_mem_buf(file->content.data, (int)file->content.bytes);
-    CHECK(content != NULL);
+    CHECK(content != nullptr);
     ERR_clear_error();
     return content;
 }
@@ -101,7 +101,7 @@ static BIO *open_content(const struct pem_file *file, struct error *out_error)
 static bool is_der(const struct pem_file *file)
 {
     return file->content.data[0] == DER_SEQUENCE &&
-           memchr(file->content.data, '\0', file->content.bytes) != NULL;
+           memchr(file->content.data, '\0', file->content.bytes) != nullptr;
 }
 
 // Without this callback, OpenSSL would ask on the terminal.
@@ -121,18 +121,18 @@ STACK_OF(X509) *
     pem_parse_certificates(const struct pem_file *file, struct error *out_error)
 {
     BIO *content = open_content(file, out_error);
-    if (content == NULL) {
-        return NULL;
+    if (content == nullptr) {
+        return nullptr;
     }
     STACK_OF(X509) *all = sk_X509_new_null();
-    X509 *one = NULL;
+    X509 *one = nullptr;
     bool is_encrypted = false;
-    while ((one = PEM_read_bio_X509(content, NULL, refuse_passphrase, &is_encrypted)) !=
-           NULL) {
+    while ((one = PEM_read_bio_X509(content, nullptr, refuse_passphrase,
+                                    &is_encrypted)) != nullptr) {
         CHECK(sk_X509_push(all, one) > 0);
     }
     BIO_free(content);
-    const char *why = NULL;
+    const char *why = nullptr;
     if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
         why = "has a certificate that is incomplete or damaged";
     } else if (sk_X509_num(all) <= 0) {
@@ -141,10 +141,10 @@ STACK_OF(X509) *
                            : "has no certificate in PEM format (BEGIN CERTIFICATE)";
     }
     ERR_clear_error();
-    if (why != NULL) {
+    if (why != nullptr) {
         (void)reject(file, why, out_error);
         pem_free_certificates(all);
-        return NULL;
+        return nullptr;
     }
     return all;
 }
@@ -157,16 +157,16 @@ void pem_free_certificates(STACK_OF(X509) * certificates)
 STACK_OF(X509_CRL) * pem_parse_crls(const struct pem_file *file, struct error *out_error)
 {
     BIO *content = open_content(file, out_error);
-    if (content == NULL) {
-        return NULL;
+    if (content == nullptr) {
+        return nullptr;
     }
     STACK_OF(X509_CRL) *all = sk_X509_CRL_new_null();
-    X509_CRL *one = NULL;
+    X509_CRL *one = nullptr;
     bool is_encrypted = false;
     bool is_binary = is_der(file);
-    while ((one = is_binary ? d2i_X509_CRL_bio(content, NULL)
-                            : PEM_read_bio_X509_CRL(content, NULL, refuse_passphrase,
-                                                    &is_encrypted)) != NULL) {
+    while ((one = is_binary ? d2i_X509_CRL_bio(content, nullptr)
+                            : PEM_read_bio_X509_CRL(content, nullptr, refuse_passphrase,
+                                                    &is_encrypted)) != nullptr) {
         CHECK(sk_X509_CRL_push(all, one) > 0);
         // The first search would sort the list, which must stay constant for all threads.
         sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(one));
@@ -178,7 +178,7 @@ STACK_OF(X509_CRL) * pem_parse_crls(const struct pem_file *file, struct error *o
     if (!is_whole || sk_X509_CRL_num(all) <= 0) {
         (void)reject(file, "is not a complete revocation list in PEM or DER", out_error);
         pem_free_crls(all);
-        return NULL;
+        return nullptr;
     }
     return all;
 }
@@ -191,14 +191,14 @@ void pem_free_crls(STACK_OF(X509_CRL) * crls)
 static EVP_PKEY *parse_key(const struct pem_file *file, struct error *out_error)
 {
     BIO *content = open_content(file, out_error);
-    if (content == NULL) {
-        return NULL;
+    if (content == nullptr) {
+        return nullptr;
     }
     bool is_encrypted = false;
     EVP_PKEY *key =
-        PEM_read_bio_PrivateKey(content, NULL, refuse_passphrase, &is_encrypted);
+        PEM_read_bio_PrivateKey(content, nullptr, refuse_passphrase, &is_encrypted);
     BIO_free(content);
-    if (key == NULL) {
+    if (key == nullptr) {
         (void)reject(
             file,
             is_encrypted ? "is encrypted: remove the passphrase with `openssl pkey`"
@@ -230,8 +230,8 @@ bool pem_parse_identity(const struct pem_file *certificate,
                         struct error *out_error)
 {
     out->chain = pem_parse_certificates(certificate, out_error);
-    out->key = out->chain != NULL ? parse_key(key, out_error) : NULL;
-    if (out->key == NULL) {
+    out->key = out->chain != nullptr ? parse_key(key, out_error) : nullptr;
+    if (out->key == nullptr) {
         identity_fini(out);
         return false;
     }
@@ -260,7 +260,7 @@ void identity_fini(struct tls_identity *identity)
 {
     pem_free_certificates(identity->chain);
     EVP_PKEY_free(identity->key);
-    *identity = (struct tls_identity){0};
+    *identity = (struct tls_identity){};
 }
 
 /* ---- validity ---------------------------------------------------------------------- */
@@ -287,7 +287,7 @@ struct cert_expiry pem_validity_of(const X509 *certificate)
 
 struct cert_expiry pem_find_validity(const STACK_OF(X509) * certificates)
 {
-    struct cert_expiry first = {0};
+    struct cert_expiry first = {};
     for (int i = 0; i < sk_X509_num(certificates); i++) {
         const struct cert_expiry next = pem_validity_of(sk_X509_value(certificates, i));
         if (i == 0 || next.until_s < first.until_s) {
@@ -302,6 +302,6 @@ bool pem_covers_host(X509 *certificate, const char *host)
     char address[INET6_ADDRSTRLEN];
     const char *bare = host + strspn(host, "[");
     (void)snprintf(address, sizeof address, "%.*s", (int)strcspn(bare, "]"), bare);
-    return X509_check_host(certificate, host, 0, 0, NULL) == 1 ||
+    return X509_check_host(certificate, host, 0, 0, nullptr) == 1 ||
            X509_check_ip_asc(certificate, address, 0) == 1;
 }

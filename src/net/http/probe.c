@@ -132,11 +132,11 @@ bool probe_has_passed(uint32_t index,
                       const struct connection *connection,
                       const struct job_head *head)
 {
-    bool is_refused = head->request.refusal != NULL;
+    bool is_refused = head->request.refusal != nullptr;
     if (is_refused || !PROBES[index].is_valid) {
         return is_refused && !PROBES[index].is_valid;
     }
-    struct cs_buffer written = {0};
+    struct cs_buffer written = {};
     write_head(head, &written);
     bool is_same =
         head->framing.head_bytes == connection->head_bytes &&

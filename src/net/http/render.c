@@ -53,7 +53,7 @@ static const char *format_date(time_t now_s)
     static thread_local time_t text_s;
     if (text_s != now_s || text[0] == '\0') {
         struct tm parts;
-        CHECK(gmtime_r(&now_s, &parts) != NULL);
+        CHECK(gmtime_r(&now_s, &parts) != nullptr);
         // The names are English, because the program never calls setlocale().
         (void)strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", &parts);
         text_s = now_s;
@@ -65,8 +65,8 @@ void render_reply(struct cs_buffer *out,
                   const struct http_reply *reply,
                   const struct render_options *options)
 {
-    bool has_content = reply->content_fields != NULL;
-    bool is_sized = has_content && reply->stream == NULL;
+    bool has_content = reply->content_fields != nullptr;
+    bool is_sized = has_content && reply->stream == nullptr;
     out->bytes = 0;
     text_append(out, "HTTP/1.1 ");
     text_append_u64(out, (uint64_t)reply->status);

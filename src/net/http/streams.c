@@ -121,7 +121,7 @@ static void maybe_put_head(struct stream *stream)
 {
     const struct http_reply *reply =
         stream->source->begin(stream->source, clock_now_ms() - stream->active_ms);
-    if (reply == NULL) {
+    if (reply == nullptr) {
         return;
     }
     stream->is_keep_alive = stream->is_keep_alive && !reply->must_close;
@@ -130,7 +130,7 @@ static void maybe_put_head(struct stream *stream)
                                            .is_chunked = stream->is_chunked};
     render_reply(&stream->unsent, reply, &options);
     stream->has_head = true;
-    stream->is_complete = reply->stream == NULL;
+    stream->is_complete = reply->stream == nullptr;
     if (!stream->is_complete) {
         put_chunk(stream, reply->body);
     }
@@ -210,13 +210,13 @@ poll_for(struct stream *stream, int operation, int descriptor, uint32_t events)
 // A client can end TLS without closing the socket, which only reading shows.
 static uint32_t events_of_leaving(const struct stream *stream)
 {
-    return stream->tls != NULL ? EPOLLRDHUP | EPOLLIN : EPOLLRDHUP;
+    return stream->tls != nullptr ? EPOLLRDHUP | EPOLLIN : EPOLLRDHUP;
 }
 
 // A pipelined request is lost here. Its client repeats it once the connection has closed.
 static void discard_input(struct stream *stream)
 {
-    struct cs_buffer ignored = {0};
+    struct cs_buffer ignored = {};
     if (tls_receive(stream->tls, &ignored) > 0) {
         stream->is_keep_alive = false;
     }
@@ -289,13 +289,13 @@ static void begin(struct stream *stream)
 static void begin_arrived(struct streams *all)
 {
     eventfd_t ignored = 0;
-    struct stream_list arrived = {0};
+    struct stream_list arrived = {};
     (void)eventfd_read(all->waker, &ignored);
     CHECK(pthread_mutex_lock(&all->lock) == 0);
     LIST_SWAP(&arrived, &all->arrived, stream, links);
     CHECK(pthread_mutex_unlock(&all->lock) == 0);
-    struct stream *stream = NULL;
-    while ((stream = LIST_FIRST(&arrived)) != NULL) {
+    struct stream *stream = nullptr;
+    while ((stream = LIST_FIRST(&arrived)) != nullptr) {
         LIST_REMOVE(stream, links);
         begin(stream);
     }
@@ -320,8 +320,8 @@ static bool is_stalled(const struct stream *stream, uint64_t now_ms)
 // epoll reports a socket only when much of its buffer is free, so each gets another attempt.
 static void end_stalled(struct streams *all, uint64_t now_ms)
 {
-    struct stream *stream = NULL;
-    struct stream *next = NULL;
+    struct stream *stream = nullptr;
+    struct stream *next = nullptr;
     LIST_FOREACH_SAFE(stream, &all->running, links, next)
     {
         if (is_stalled(stream, now_ms)) {
@@ -339,12 +339,12 @@ static void tick(struct streams *all, uint64_t now_ms)
     if (starvation_poll(&all->starvation) || exceeds_share(all)) {
         end_stalled(all, now_ms);
     }
-    struct stream *next = NULL;
+    struct stream *next = nullptr;
     struct refusal refusal;
-    for (struct stream *stream = LIST_FIRST(&all->running); stream != NULL;
+    for (struct stream *stream = LIST_FIRST(&all->running); stream != nullptr;
          stream = next) {
         const char *heartbeat = stream->source->heartbeat;
-        bool is_silent = heartbeat != NULL && stream->has_head &&
+        bool is_silent = heartbeat != nullptr && stream->has_head &&
                          count_unsent(stream) == 0 &&
                          now_ms >= stream->active_ms + HEARTBEAT_MS;
         next = LIST_NEXT(stream, links);
@@ -380,7 +380,7 @@ static void maybe_shed(struct streams *all)
     for (int i = 0; i < SHED_STREAMS && !LIST_EMPTY(&all->running); i++) {
         struct stream *victim = LIST_FIRST(&all->running);
         struct stream *other = victim;
-        for (int k = 0; k < SHARE_CANDIDATES && other != NULL; k++) {
+        for (int k = 0; k < SHARE_CANDIDATES && other != nullptr; k++) {
             victim = share_weight(&other->memory) > share_weight(&victim->memory)
                          ? other
                          : victim;
@@ -410,8 +410,8 @@ static void release_connection(const struct stream *stream)
 
 static void destroy_ended(struct streams *all)
 {
-    struct stream *stream = NULL;
-    while ((stream = LIST_FIRST(&all->ended)) != NULL) {
+    struct stream *stream = nullptr;
+    while ((stream = LIST_FIRST(&all->ended)) != nullptr) {
         LIST_REMOVE(stream, links);
         memory_count(MEMORY_TRANSFERS, &all->unsent_bytes,
                      all->unsent_bytes - stream->counted_bytes);
@@ -431,9 +431,9 @@ static void destroy_ended(struct streams *all)
 
 static void end_all(struct streams *all)
 {
-    struct stream *stream = NULL;
+    struct stream *stream = nullptr;
     begin_arrived(all);
-    while ((stream = LIST_FIRST(&all->running)) != NULL) {
+    while ((stream = LIST_FIRST(&all->running)) != nullptr) {
         stream->is_keep_alive = false;
         if (!stream->has_head) {
             maybe_put_head(stream);
@@ -452,7 +452,7 @@ static void take_event(struct stream *stream, uint32_t events)
         end(stream);
         return;
     }
-    if (stream->tls != NULL && (events & EPOLLIN) != 0) {
+    if (stream->tls != nullptr && (events & EPOLLIN) != 0) {
         discard_input(stream);
     }
     advance(stream);
@@ -470,7 +470,7 @@ static void *run(void *context)
         int count = epoll_wait(all->poll, events, EVENTS_MAX, has_work ? 0 : wait_ms);
         for (int i = 0; i < count; i++) {
             struct stream *stream = events[i].data.ptr;
-            if (stream == NULL) {
+            if (stream == nullptr) {
                 begin_arrived(all);
             } else if (events[i].data.ptr == &all->mux) {
                 all->mux.may_have_input = true;
@@ -488,10 +488,10 @@ static void *run(void *context)
         destroy_ended(all);
         memo_clear(&all->memo);
     }
-    all->mux.memo = NULL;
+    all->mux.memo = nullptr;
     end_all(all);
     mux_socket_fini(&all->mux);
-    return NULL;
+    return nullptr;
 }
 
 /* ---- other threads ----------------------------------------------------------------- */
@@ -504,15 +504,15 @@ struct streams *streams_start(struct listener *listener)
     mux_socket_init(&all->mux, all->poll, &all->mux);
     all->mux.memo = &all->memo;
     all->waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    CHECK(pthread_mutex_init(&all->lock, NULL) == 0);
+    CHECK(pthread_mutex_init(&all->lock, nullptr) == 0);
     struct epoll_event woken = {.events = EPOLLIN}; // data.ptr is NULL
     if (all->poll < 0 || all->waker < 0 ||
         epoll_ctl(all->poll, EPOLL_CTL_ADD, all->waker, &woken) != 0 ||
-        pthread_create(&all->thread, NULL, run, all) != 0) {
+        pthread_create(&all->thread, nullptr, run, all) != 0) {
         (void)close(all->poll);
         (void)close(all->waker);
         free(all);
-        return NULL;
+        return nullptr;
     }
     return all;
 }
@@ -520,13 +520,13 @@ struct streams *streams_start(struct listener *listener)
 void streams_stop(struct streams **streams)
 {
     struct streams *all = *streams;
-    *streams = NULL;
-    if (all == NULL) {
+    *streams = nullptr;
+    if (all == nullptr) {
         return;
     }
     atomic_store(&all->is_ending, true);
     CHECK(eventfd_write(all->waker, 1) == 0);
-    CHECK(pthread_join(all->thread, NULL) == 0);
+    CHECK(pthread_join(all->thread, nullptr) == 0);
     CHECK(all->held_bytes == 0);
     (void)close(all->poll);
     (void)close(all->waker);
@@ -545,7 +545,7 @@ bool streams_add(struct streams *streams,
         RESOURCE_HTTP_STREAM_MEMORY,
         {address, source->user, .connection = source->is_large},
         .amount = STREAM_BYTES + SOCKET_MEMORY_IDLE_BYTES + source->bytes +
-                  (connection->tls != NULL ? TLS_STATE_BYTES : 0)};
+                  (connection->tls != nullptr ? TLS_STATE_BYTES : 0)};
     const struct limit_claim file = {RESOURCE_HTTP_STREAMS,
                                      {address, .user = source->user},
                                      .use = DESCRIPTORS_STREAMS};
@@ -573,10 +573,10 @@ bool streams_add(struct streams *streams,
                               .is_chunked = framing != STREAM_UNTIL_CLOSE,
                               .is_keep_alive = framing == STREAM_KEEP_ALIVE};
     memcpy(stream->address, connection->address, sizeof stream->address);
-    connection->tls = NULL;
+    connection->tls = nullptr;
     uint64_t counted_bytes = 0;
     memory_count(MEMORY_CONNECTIONS, &counted_bytes, memory.amount);
-    if (stream->tls != NULL) {
+    if (stream->tls != nullptr) {
         tls_move(stream->tls, descriptor);
     }
     CHECK(pthread_mutex_lock(&streams->lock) == 0);

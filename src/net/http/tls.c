@@ -81,7 +81,8 @@ static long control_socket(BIO *bio, int command, long number, void *pointer)
 static void define_socket_method(void)
 {
     socket_method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "consens");
-    CHECK(socket_method != NULL && BIO_meth_set_read(socket_method, read_socket) == 1 &&
+    CHECK(socket_method != nullptr &&
+          BIO_meth_set_read(socket_method, read_socket) == 1 &&
           BIO_meth_set_write(socket_method, write_socket) == 1 &&
           BIO_meth_set_ctrl(socket_method, control_socket) == 1);
 }
@@ -92,7 +93,7 @@ struct tls *tls_new(struct certificates *certificates, int descriptor)
     CHECK(pthread_once(&once, define_socket_method) == 0);
     struct tls *tls = alloc_bytes(sizeof *tls);
     BIO *bio = BIO_new(socket_method);
-    CHECK(bio != NULL);
+    CHECK(bio != nullptr);
     *tls = (struct tls){.certificates = certificates, .descriptor = descriptor};
     tls->ssl = certificates_new_ssl(certificates, &tls->verdict.generation);
     BIO_set_data(bio, tls);
@@ -104,7 +105,7 @@ struct tls *tls_new(struct certificates *certificates, int descriptor)
 
 void tls_destroy(struct tls *tls)
 {
-    if (tls != NULL) {
+    if (tls != nullptr) {
         tls_end(tls);
         certificates_free_ssl(tls->certificates, tls->ssl);
         OPENSSL_free(tls->name);
@@ -138,13 +139,13 @@ static int take_error(struct tls *tls, int result)
 static void note_client(struct tls *tls)
 {
     const X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
-    if (certificate == NULL) {
+    if (certificate == nullptr) {
         return;
     }
     tls->has_certificate = true;
     const STACK_OF(X509) *chain = SSL_get0_verified_chain(tls->ssl);
     // The first request need not repeat the handshake's verification.
-    if (chain != NULL && SSL_get_verify_result(tls->ssl) == X509_V_OK) {
+    if (chain != nullptr && SSL_get_verify_result(tls->ssl) == X509_V_OK) {
         tls->verdict.until_s = pem_find_validity(chain).until_s;
     }
     const X509_NAME *subject = X509_get_subject_name(certificate);
@@ -162,7 +163,7 @@ static void note_client(struct tls *tls)
     int bytes = ASN1_STRING_to_UTF8(
         &tls->name, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
     if (bytes > 0 && bytes <= TLS_NAME_BYTES &&
-        memchr(tls->name, '\0', (size_t)bytes) == NULL) {
+        memchr(tls->name, '\0', (size_t)bytes) == nullptr) {
         tls->name_bytes = (size_t)bytes;
     }
 }
@@ -214,14 +215,14 @@ enum tls_step tls_shake_hands(struct tls *tls)
  */
 static bool has_left_for_name(const struct tls *tls)
 {
-    const unsigned char *protocol = NULL;
+    const unsigned char *protocol = nullptr;
     unsigned int bytes = 0;
     SSL_get0_alpn_selected(tls->ssl, &protocol, &bytes);
     bool is_h2 = bytes == 2 && memcmp(protocol, "h2", 2) == 0;
     uint64_t free_count = is_h2 ? CERTIFICATES_CLOSES_FREE : 0;
     return tls->error == 0 && !tls->was_reset &&
            (bytes > 0 ||
-            SSL_get_servername(tls->ssl, TLSEXT_NAMETYPE_host_name) != NULL) &&
+            SSL_get_servername(tls->ssl, TLSEXT_NAMETYPE_host_name) != nullptr) &&
            tls_log_lacks_host(tls->ssl, tls->descriptor) &&
            ((SSL_get_shutdown(tls->ssl) & SSL_RECEIVED_SHUTDOWN) != 0 ||
             certificates_count_close(tls->certificates, free_count, clock_wall_s()));
@@ -247,7 +248,7 @@ static void note_first_data(const struct tls *tls)
     const char *name = SSL_get_servername(tls->ssl, TLSEXT_NAMETYPE_host_name);
     if (tls_log_lacks_host(tls->ssl, tls->descriptor)) {
         certificates_note_unchecked_name(tls->certificates, clock_wall_s());
-    } else if (name != NULL && strcmp(name, "localhost") != 0) {
+    } else if (name != nullptr && strcmp(name, "localhost") != 0) {
         certificates_note_right_name(tls->certificates, clock_wall_s());
     }
 }
@@ -333,15 +334,15 @@ struct cs_view tls_copy_client_name(const struct tls *tls, uint8_t out[TLS_NAME_
 {
     const struct as_etcd *as_etcd = &certificates_settings(tls->certificates)->as_etcd;
     if (as_etcd->is_on && !as_etcd->tls.names_accounts) {
-        return view_of(NULL, 0);
+        return view_of(nullptr, 0);
     }
     store_view(out, view_of(tls->name, tls->name_bytes));
-    return view_of(tls->has_certificate ? out : NULL, tls->name_bytes);
+    return view_of(tls->has_certificate ? out : nullptr, tls->name_bytes);
 }
 
 bool tls_check_client(struct tls *tls, struct refusal *out_refusal)
 {
-    if (tls == NULL || !tls->has_certificate) {
+    if (tls == nullptr || !tls->has_certificate) {
         return true;
     }
     certificates_verify(tls->certificates, tls->ssl, clock_wall_s(), &tls->verdict);

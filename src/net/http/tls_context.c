@@ -24,8 +24,8 @@ static int select_protocol(SSL *ssl,
                            void *context)
 {
     (void)context;
-    unsigned int skipped_bytes = SSL_get_app_data(ssl) != NULL ? 0 : HTTP2_BYTES;
-    unsigned char *selected = NULL;
+    unsigned int skipped_bytes = SSL_get_app_data(ssl) != nullptr ? 0 : HTTP2_BYTES;
+    unsigned char *selected = nullptr;
     if (SSL_select_next_proto(&selected, out_bytes, PROTOCOLS + skipped_bytes,
                               sizeof PROTOCOLS - 1 - skipped_bytes, offered,
                               offered_bytes) != OPENSSL_NPN_NEGOTIATED) {
@@ -66,7 +66,7 @@ static void set_policy(SSL_CTX *context)
         context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                      SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     (void)SSL_CTX_set_read_ahead(context, 1); // one read() for a record, not two
-    SSL_CTX_set_alpn_select_cb(context, select_protocol, NULL);
+    SSL_CTX_set_alpn_select_cb(context, select_protocol, nullptr);
 }
 
 static bool use_identity(SSL_CTX *context, const struct tls_identity *identity)
@@ -91,7 +91,7 @@ static void trust(SSL_CTX *context, const STACK_OF(X509) * client_cas)
     }
     // An intermediate CA can be trusted without its root, and so without its siblings.
     CHECK(X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN) == 1);
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
     SSL_CTX_set_verify_depth(context, CLIENT_CHAIN_DEPTH_MAX);
     (void)SSL_CTX_set_max_cert_list(context, CLIENT_CHAIN_BYTES_MAX);
 }
@@ -101,16 +101,16 @@ SSL_CTX *tls_context_new(const struct tls_identity *identity,
                          struct error *out_error)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
-    if (context == NULL || !use_identity(context, identity)) {
+    if (context == nullptr || !use_identity(context, identity)) {
         const char *reason = ERR_reason_error_string(ERR_peek_last_error());
         (void)error_set(out_error, "OpenSSL rejects the node's certificate: %s",
-                        reason != NULL ? reason : "no reason is given");
+                        reason != nullptr ? reason : "no reason is given");
         SSL_CTX_free(context);
         ERR_clear_error();
-        return NULL;
+        return nullptr;
     }
     set_policy(context);
-    if (client_cas != NULL) {
+    if (client_cas != nullptr) {
         trust(context, client_cas);
     }
     ERR_clear_error();
@@ -123,7 +123,7 @@ int tls_context_verify(const SSL_CTX *context,
                        int64_t *out_until_s)
 {
     X509_STORE_CTX *check = X509_STORE_CTX_new();
-    CHECK(check != NULL);
+    CHECK(check != nullptr);
     CHECK(X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context),
                               SSL_get0_peer_certificate(ssl),
                               SSL_get_peer_cert_chain(ssl)) == 1);

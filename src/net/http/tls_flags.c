@@ -34,13 +34,13 @@ static const char *translate(SSL_CTX *trial, char name[NAME_BYTES])
 {
     // Go also has these suites under a name without the hash.
     const char *cipher = strstr(name, "_WITH_");
-    if (cipher != NULL && strcmp(cipher, "_WITH_CHACHA20_POLY1305") == 0) {
+    if (cipher != nullptr && strcmp(cipher, "_WITH_CHACHA20_POLY1305") == 0) {
         size_t bytes = strlen(name);
         (void)snprintf(name + bytes, NAME_BYTES - bytes, "_SHA256");
     }
     const char *own = OPENSSL_cipher_name(name);
     if (strcmp(own, "(NONE)") == 0) {
-        return NULL;
+        return nullptr;
     }
     if (is_of_1_3(name)) {
         return own;
@@ -48,10 +48,10 @@ static const char *translate(SSL_CTX *trial, char name[NAME_BYTES])
     bool is_signed = text_begins(name, "TLS_ECDHE_ECDSA_") ||
                      text_begins(name, "TLS_ECDHE_RSA_") ||
                      text_begins(name, "TLS_RSA_WITH_");
-    bool is_strong = cipher != NULL && (text_begins(cipher, "_WITH_AES_") ||
-                                        text_begins(cipher, "_WITH_CHACHA20_"));
+    bool is_strong = cipher != nullptr && (text_begins(cipher, "_WITH_AES_") ||
+                                           text_begins(cipher, "_WITH_CHACHA20_"));
     return is_signed && is_strong && SSL_CTX_set_cipher_list(trial, own) == 1 ? own
-                                                                              : NULL;
+                                                                              : nullptr;
 }
 
 static bool list_suites(SSL_CTX *trial,
@@ -60,7 +60,7 @@ static bool list_suites(SSL_CTX *trial,
                         struct error *out_error)
 {
     struct cs_view rest = view_of_text(names);
-    struct cs_view part = {0};
+    struct cs_view part = {};
     while (text_take_part(&rest, ',', &part)) {
         char name[NAME_BYTES];
         part = text_trim(part);
@@ -70,7 +70,7 @@ static bool list_suites(SSL_CTX *trial,
         (void)snprintf(name, sizeof name, "%.*s", (int)part.bytes,
                        (const char *)part.data);
         const char *own = translate(trial, name);
-        if (own == NULL) {
+        if (own == nullptr) {
             return error_set(
                 out_error,
                 "--cipher-suites: %s is unknown or not available. Remove it; "
@@ -95,7 +95,7 @@ static const char *end_text(struct cs_buffer *list)
 static bool
 set_protocol(SSL_CTX *context, const struct as_etcd_tls *flags, struct error *out_error)
 {
-    struct suites suites = {0};
+    struct suites suites = {};
     bool is_set = list_suites(context, flags->cipher_suites, &suites, out_error);
     bool needs_1_3 = flags->version_min == VERSION_1_3 ||
                      (suites.of_1_3.bytes > 0 && suites.of_1_2.bytes == 0);
@@ -126,7 +126,7 @@ bool tls_flags_check(const struct as_etcd_tls *flags, struct error *out_error)
     }
     SSL_CTX *trial = SSL_CTX_new(TLS_server_method());
     bool is_good =
-        trial != NULL
+        trial != nullptr
             ? set_protocol(trial, flags, out_error)
             : error_set(out_error, "OpenSSL cannot start TLS; check its configuration");
     SSL_CTX_free(trial);
@@ -143,9 +143,9 @@ static bool is_revoked(X509_STORE *store, const X509 *certificate)
     const STACK_OF(X509_OBJECT) *objects = X509_STORE_get0_objects(store);
     for (int i = 0; !is_found && i < sk_X509_OBJECT_num(objects); i++) {
         X509_CRL *crl = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(objects, i));
-        is_found =
-            crl != NULL &&
-            X509_CRL_get0_by_serial(crl, NULL, X509_get0_serialNumber(certificate)) != 0;
+        is_found = crl != nullptr &&
+                   X509_CRL_get0_by_serial(crl, nullptr,
+                                           X509_get0_serialNumber(certificate)) != 0;
     }
     CHECK(X509_STORE_unlock(store) == 1);
     return is_found;
@@ -157,7 +157,7 @@ static bool has_allowed_host(X509 *certificate, const char *hosts)
     const unsigned int rules =
         X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
     struct cs_view rest = view_of_text(hosts);
-    struct cs_view part = {0};
+    struct cs_view part = {};
     bool is_found = hosts[0] == '\0';
     while (!is_found && text_take_part(&rest, ',', &part)) {
         char host[NAME_BYTES];
@@ -167,7 +167,7 @@ static bool has_allowed_host(X509 *certificate, const char *hosts)
         // For OpenSSL, a leading dot would stand for any name in that domain.
         is_found = host[0] != '\0' && host[0] != '.' &&
                    (X509_check_ip_asc(certificate, host, 0) == 1 ||
-                    X509_check_host(certificate, host, 0, rules, NULL) == 1);
+                    X509_check_host(certificate, host, 0, rules, nullptr) == 1);
     }
     return is_found;
 }
@@ -210,7 +210,7 @@ int tls_flags_verify(X509_STORE_CTX *check)
 {
     const struct as_etcd_tls *flags =
         X509_STORE_get_ex_data(X509_STORE_CTX_get0_store(check), FLAGS_INDEX);
-    if (flags == NULL) {
+    if (flags == nullptr) {
         return X509_verify_cert(check);
     }
     X509_VERIFY_PARAM *rules = X509_STORE_CTX_get0_param(check);
@@ -243,13 +243,13 @@ void tls_flags_apply(SSL_CTX *context,
     tls_context_set_groups(context, "X25519:P-256:P-384:P-521");
     if (transport_demands_certificate(settings)) {
         SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
-                           NULL);
+                           nullptr);
     }
     for (int i = 0; i < sk_X509_CRL_num(crls); i++) {
         CHECK(X509_STORE_add_crl(store, sk_X509_CRL_value(crls, i)) == 1);
     }
     // NOLINTNEXTLINE(performance-no-int-to-ptr): OpenSSL takes no pointer to const
     CHECK(X509_STORE_set_ex_data(store, FLAGS_INDEX, (void *)(uintptr_t)flags) == 1);
-    SSL_CTX_set_cert_verify_callback(context, verify_in_handshake, NULL);
+    SSL_CTX_set_cert_verify_callback(context, verify_in_handshake, nullptr);
     ERR_clear_error();
 }

@@ -68,7 +68,7 @@ static void write_line(struct tls_log *log,
         rate->omitted_count++;
         return;
     }
-    const char *meaning = log->is_as_etcd && MEANINGS_AS_ETCD[cause] != NULL
+    const char *meaning = log->is_as_etcd && MEANINGS_AS_ETCD[cause] != nullptr
                               ? MEANINGS_AS_ETCD[cause]
                               : CAUSES[cause].meaning;
     // A client that dials several nodes drops the slower ones when it is done.
@@ -142,12 +142,12 @@ static bool find_wrong_host(const SSL *ssl, int descriptor, char out_host[HOST_B
 {
     X509 *certificate = SSL_get_certificate(ssl);
     const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
-    struct sockaddr_storage own = {0};
+    struct sockaddr_storage own = {};
     socklen_t bytes = sizeof own;
-    if (certificate == NULL || SSL_get_pending_cipher(ssl) == NULL) {
+    if (certificate == nullptr || SSL_get_pending_cipher(ssl) == nullptr) {
         return false; // the client has not seen the certificate
     }
-    if (name != NULL) {
+    if (name != nullptr) {
         (void)snprintf(out_host, HOST_BYTES, "%s", name);
     } else if (getsockname(descriptor, (void *)&own, &bytes) == 0) {
         socket_format_host(&own, out_host);
@@ -167,7 +167,7 @@ bool tls_log_lacks_host(const SSL *ssl, int descriptor)
 static void show_host(const char *host, char out[TEXT_SHOWN_BYTES])
 {
     text_show(view_of_text(host), out);
-    for (char *quote = strpbrk(out, "\"\\"); quote != NULL;
+    for (char *quote = strpbrk(out, "\"\\"); quote != nullptr;
          quote = strpbrk(quote, "\"\\")) {
         *quote = '?';
     }
@@ -194,7 +194,7 @@ bool tls_log_failure(struct tls_log *log,
         return true;
     } else if (cause == TLS_CAUSE_PROTOCOL || cause == TLS_CAUSE_MALFORMED) {
         const char *reason = ERR_reason_error_string(error);
-        write_line(log, address, cause, reason != NULL ? reason : "");
+        write_line(log, address, cause, reason != nullptr ? reason : "");
     } else if (cause != TLS_CAUSE_CLOSED || SSL_is_init_finished(ssl) != 1) {
         write_line(log, address, cause, "");
     }

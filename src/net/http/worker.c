@@ -67,7 +67,7 @@ struct worker {
 static struct connection *take_first(struct connection_list *list)
 {
     struct connection *first = TAILQ_FIRST(list);
-    if (first != NULL) {
+    if (first != nullptr) {
         TAILQ_REMOVE(list, first, links);
     }
     return first;
@@ -143,9 +143,9 @@ static void receive_head(struct worker *worker, struct connection *connection)
 
 static void unschedule(struct job *job)
 {
-    if (job->run_list != NULL) {
+    if (job->run_list != nullptr) {
         TAILQ_REMOVE(job->run_list, job, run_links);
-        job->run_list = NULL;
+        job->run_list = nullptr;
     }
 }
 
@@ -153,9 +153,9 @@ static void wake(struct http_client *client)
 {
     struct job *job = (struct job *)client;
     struct worker *worker = (struct worker *)job->host;
-    struct job_list *list = client->is_heavy          ? &worker->heavy
-                            : job->place.line == NULL ? &worker->urgent
-                                                      : &worker->runnable;
+    struct job_list *list = client->is_heavy             ? &worker->heavy
+                            : job->place.line == nullptr ? &worker->urgent
+                                                         : &worker->runnable;
     if (job->run_list != list) {
         unschedule(job);
         job->run_list = list;
@@ -182,7 +182,7 @@ static void end_job(struct worker *worker, struct job *job, enum job_outcome out
     unschedule(job);
     TAILQ_REMOVE(&worker->jobs, job, links);
     worker->job_count--;
-    connection->job = NULL;
+    connection->job = nullptr;
     job_destroy(job);
     if (outcome == JOB_KEEPS) {
         keep(worker, connection);
@@ -227,9 +227,9 @@ static bool admit_waiting(struct worker *worker)
     bool has_waiting = false;
     for (size_t i = 0; i < SERVER_POOLS; i++) {
         struct admission_queue *line = &worker->host.lines[i];
-        struct place *place = NULL;
+        struct place *place = nullptr;
         bool is_due = admission_is_due(line, worker->now_ms);
-        while (is_due && (place = admission_next(line)) != NULL) {
+        while (is_due && (place = admission_next(line)) != nullptr) {
             wake((void *)((char *)place - offsetof(struct job, place)));
         }
         has_waiting = has_waiting || !TAILQ_EMPTY(&line->waiting);
@@ -253,10 +253,10 @@ static void run_some(struct worker *worker, struct job_list *list)
 static void take_given(struct worker *worker)
 {
     eventfd_t ignored = 0;
-    struct connection *connection = NULL;
+    struct connection *connection = nullptr;
     (void)eventfd_read(worker->waker, &ignored);
     CHECK(pthread_mutex_lock(&worker->lock) == 0);
-    while ((connection = take_first(&worker->given)) != NULL) {
+    while ((connection = take_first(&worker->given)) != nullptr) {
         make_ready(worker, connection);
         atomic_store(&worker->is_busy, true);
     }
@@ -291,7 +291,7 @@ take_event(struct worker *worker, struct connection *connection, uint32_t events
 static bool advance_fronts(struct worker *worker)
 {
     bool has_more = false;
-    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != NULL; i++) {
+    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != nullptr; i++) {
         struct front *front = &worker->fronts[i];
         has_more = front->handler->advance(worker->host.sessions[i], front->has_event) ||
                    has_more;
@@ -302,14 +302,14 @@ static bool advance_fronts(struct worker *worker)
 
 static void tick(struct worker *worker)
 {
-    struct job *job = NULL;
-    struct connection *oldest = NULL;
+    struct job *job = nullptr;
+    struct connection *oldest = nullptr;
     worker->tick_ms = worker->now_ms + TICK_MS;
     TAILQ_FOREACH(job, &worker->jobs, links)
     {
         wake(&job->client);
     }
-    while ((oldest = TAILQ_FIRST(&worker->kept)) != NULL &&
+    while ((oldest = TAILQ_FIRST(&worker->kept)) != nullptr &&
            worker->now_ms - oldest->since_ms >= LINGER_MS) {
         TAILQ_REMOVE(&worker->kept, oldest, links);
         release(worker, oldest, listener_keep);
@@ -354,7 +354,7 @@ static void take_events(struct worker *worker, int timeout_ms)
     worker->now_ms = clock_now_ms();
     for (int i = 0; i < count; i++) {
         void *source = events[i].data.ptr;
-        if (source == NULL) {
+        if (source == nullptr) {
             take_given(worker);
         } else if (source == &worker->fronts[0] || source == &worker->fronts[1]) {
             ((struct front *)source)->has_event = true;
@@ -415,7 +415,7 @@ struct connection *worker_await_head(struct worker *worker)
         }
         worker_turn(worker);
     }
-    return NULL;
+    return nullptr;
 }
 
 /* ---- starting and stopping --------------------------------------------------------- */
@@ -450,7 +450,7 @@ struct worker *worker_new(struct http *http, uint32_t index)
 
 void worker_begin(struct worker *worker)
 {
-    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != NULL; i++) {
+    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != nullptr; i++) {
         struct front *front = &worker->fronts[i];
         worker->host.sessions[i] =
             front->handler->open(front->context, worker->poll, front);
@@ -459,22 +459,22 @@ void worker_begin(struct worker *worker)
 
 static void drop_all(const struct worker *worker, struct connection_list *list)
 {
-    struct connection *connection = NULL;
-    while ((connection = take_first(list)) != NULL) {
+    struct connection *connection = nullptr;
+    while ((connection = take_first(list)) != nullptr) {
         release(worker, connection, listener_drop);
     }
 }
 
 void worker_end(struct worker *worker)
 {
-    struct job *job = NULL;
-    while ((job = TAILQ_FIRST(&worker->jobs)) != NULL) {
+    struct job *job = nullptr;
+    while ((job = TAILQ_FIRST(&worker->jobs)) != nullptr) {
         (void)job_advance(job);
         end_job(worker, job, JOB_CLOSES);
     }
     drop_all(worker, &worker->ready);
     drop_all(worker, &worker->kept);
-    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != NULL; i++) {
+    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != nullptr; i++) {
         worker->fronts[i].handler->close(worker->host.sessions[i]);
     }
     buffer_fini(&worker->host.out);
@@ -483,8 +483,8 @@ void worker_end(struct worker *worker)
 void worker_destroy(struct worker **worker)
 {
     struct worker *ending = *worker;
-    *worker = NULL;
-    if (ending != NULL) {
+    *worker = nullptr;
+    if (ending != nullptr) {
         drop_all(ending, &ending->given);
         (void)close(ending->poll);
         (void)close(ending->waker);

@@ -15,7 +15,7 @@ FILE *nsswitch_fopen(const char *path, const char *mode)
 {
     if (strcmp(path, "/etc/nsswitch.conf") == 0) {
         errno = ENOENT;
-        return NULL;
+        return nullptr;
     }
     return nsswitch_real_fopen(path, mode);
 }

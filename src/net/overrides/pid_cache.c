@@ -23,6 +23,6 @@ static void forget(void)
 
 void pid_cache_start(void)
 {
-    CHECK(pthread_atfork(NULL, NULL, forget) == 0);
+    CHECK(pthread_atfork(nullptr, nullptr, forget) == 0);
     atomic_store(&cached, pid_cache_get());
 }

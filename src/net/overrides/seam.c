@@ -68,21 +68,21 @@ int seam_accept_client(int descriptor, struct sockaddr_storage *out_address)
 {
     const int flags = SOCK_NONBLOCK | SOCK_CLOEXEC;
     socklen_t bytes = sizeof *out_address;
-    return sanitizer_accept4 != NULL
+    return sanitizer_accept4 != nullptr
                ? sanitizer_accept4(descriptor, out_address, &bytes, flags)
                : (int)syscall(SYS_accept4, descriptor, out_address, &bytes, flags);
 }
 
 int seam_listen(int descriptor, int backlog)
 {
-    if (caught_socket == NULL) {
+    if (caught_socket == nullptr) {
         atomic_store(&has_listened, true);
         socket_memory_limit_listener(descriptor); // also libzmq's
         peer_tcp_before_listen(descriptor);
         return (int)syscall(SYS_listen, descriptor, backlog);
     }
     *caught_socket = descriptor;
-    caught_socket = NULL;
+    caught_socket = nullptr;
     return 0;
 }
 
@@ -95,7 +95,7 @@ int seam_connect(int descriptor, const struct sockaddr *to, socklen_t bytes)
 
 int seam_accept(int descriptor, struct sockaddr *out, socklen_t *bytes)
 {
-    if (own_admit == NULL) {
+    if (own_admit == nullptr) {
         return seam_accept4(descriptor, out, bytes, 0);
     }
     if (own_admit(own_context)) {
@@ -119,7 +119,7 @@ const char *seam_end_test(void)
            : !has_connected  ? "connect"
            : !has_accepted   ? "accept4"
            : recv_count == 0 ? "recv"
-                             : NULL;
+                             : nullptr;
 }
 
 int seam_accept4(int descriptor, struct sockaddr *out, socklen_t *bytes, int flags)
@@ -132,7 +132,7 @@ int seam_accept4(int descriptor, struct sockaddr *out, socklen_t *bytes, int fla
 // calls read(), which the sanitizers check.
 ssize_t seam_recv(int descriptor, void *out, size_t bytes, int flags)
 {
-    if (descriptor != NO_SOCKET || own_receive == NULL) {
+    if (descriptor != NO_SOCKET || own_receive == nullptr) {
         if (atomic_load(&is_testing) &&
             atomic_fetch_add(&recv_count, 1) % TEST_TURNS != 0) {
             errno = EAGAIN;

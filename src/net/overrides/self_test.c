@@ -33,7 +33,7 @@ static bool send_message(void *sender, void *receiver)
     char endpoint[ENDPOINT_BYTES];
     (void)snprintf(endpoint, sizeof endpoint, "ipc://@" NAME "%016llx",
                    (unsigned long long)entropy_draw_u64());
-    return sender != NULL && receiver != NULL &&
+    return sender != nullptr && receiver != nullptr &&
            zmq_setsockopt(sender, ZMQ_LINGER, &linger_ms, sizeof linger_ms) == 0 &&
            zmq_bind(receiver, endpoint) == 0 && zmq_connect(sender, endpoint) == 0 &&
            zmq_send(sender, "", 0, ZMQ_DONTWAIT) == 0;
@@ -48,26 +48,26 @@ static const char *receive_message(void *receiver)
         waits++;
     }
     zmq_msg_t message;
-    struct sockaddr_un local = {0};
+    struct sockaddr_un local = {};
     socklen_t bytes = sizeof local;
     (void)zmq_msg_init(&message);
     bool has_arrived = zmq_msg_recv(&message, receiver, ZMQ_DONTWAIT) == 0;
     (void)getsockname(zmq_msg_get(&message, ZMQ_SRCFD), (struct sockaddr *)&local,
                       &bytes);
     // A message has no properties if libc's getnameinfo() fails for a Unix socket.
-    bool is_named = zmq_msg_gets(&message, "Peer-Address") == NULL ||
+    bool is_named = zmq_msg_gets(&message, "Peer-Address") == nullptr ||
                     memcmp(local.sun_path + 1, NAME, strlen(NAME)) == 0;
     (void)zmq_msg_close(&message);
     if (!has_arrived) {
         return "does not resume a connection that this program has paused";
     }
-    return is_named ? NULL : "does not name a message's connection in ZMQ_SRCFD";
+    return is_named ? nullptr : "does not name a message's connection in ZMQ_SRCFD";
 }
 
 static bool report_flaw(const char *flaw, struct error *out_error)
 {
-    int version[3] = {0};
-    Dl_info library = {0};
+    int version[3] = {};
+    Dl_info library = {};
     zmq_version(&version[0], &version[1], &version[2]);
     bool has_file = dladdr(dlsym(RTLD_DEFAULT, "zmq_version"), &library) != 0;
     return error_set(
@@ -93,12 +93,12 @@ static bool test_connection(void *sender, void *receiver, struct error *out_erro
     }
     const char *flaw = receive_message(receiver);
     const char *bypassed = seam_end_test();
-    struct error bypass = {0};
-    if (bypassed != NULL) {
+    struct error bypass = {};
+    if (bypassed != nullptr) {
         (void)error_set(&bypass, "bypasses the %s() of this program", bypassed);
         flaw = bypass.text;
     }
-    return flaw == NULL || report_flaw(flaw, out_error);
+    return flaw == nullptr || report_flaw(flaw, out_error);
 }
 
 // If there is no socket to ask, the node's own ports report why.
@@ -127,7 +127,7 @@ bool self_test_libzmq(void *zmq_context, struct error *out_error)
     void *sender = zmq_socket(zmq_context, ZMQ_PUSH);
     void *receiver = zmq_socket(zmq_context, ZMQ_PULL);
     bool has_passed =
-        receiver == NULL || zap_enforce_domain(receiver)
+        receiver == nullptr || zap_enforce_domain(receiver)
             ? test_connection(sender, receiver, out_error)
             : report_flaw("lacks the option ZMQ_ZAP_ENFORCE_DOMAIN", out_error);
     (void)zmq_close(sender);

@@ -12,5 +12,5 @@ __attribute__((constructor)) static void ignore_host_modules(void)
     CHECK(__nss_configure_lookup("hosts", "files dns") == 0);
     CHECK(__nss_configure_lookup("passwd", "files") == 0);
     CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT,
-                              NULL) == 1);
+                              nullptr) == 1);
 }

@@ -39,10 +39,10 @@ void dealer_set_shared_options(void *socket, void *zmq_context, bool has_secret)
 void *dealer_open(void *zmq_context, const struct peer_settings *settings)
 {
     void *dealer = zmq_socket(zmq_context, ZMQ_DEALER);
-    if (dealer == NULL) {
-        return NULL;
+    if (dealer == nullptr) {
+        return nullptr;
     }
-    dealer_set_shared_options(dealer, zmq_context, settings->keys != NULL);
+    dealer_set_shared_options(dealer, zmq_context, settings->keys != nullptr);
     socket_limit_frames(dealer, settings->frame_bytes_max);
     socket_set(dealer, ZMQ_IMMEDIATE, 1);
     socket_set(dealer, ZMQ_RECONNECT_IVL, RECONNECT_MS);
@@ -56,8 +56,8 @@ void *dealer_open(void *zmq_context, const struct peer_settings *settings)
 /* True if a connection to the address would come from the same address. Sends nothing. */
 static bool is_own_source(const struct address *address)
 {
-    struct sockaddr_storage to = {0};
-    struct sockaddr_storage from = {0};
+    struct sockaddr_storage to = {};
+    struct sockaddr_storage from = {};
     socklen_t to_bytes = address_to_socket(address, &to);
     socklen_t from_bytes = sizeof from;
     int probe = socket(to.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -124,7 +124,7 @@ bool dealer_send_shared(void *dealer, struct shared *bytes)
 {
     const struct cs_view view = shared_view(bytes);
     // libzmq only reads it, also with CURVE, but takes no const pointer.
-    void *data = NULL;
+    void *data = nullptr;
     memcpy(&data, &view.data, sizeof data);
     zmq_msg_t message;
     shared_charge(bytes);

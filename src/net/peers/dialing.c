@@ -9,7 +9,7 @@ static void choose(struct dialing *dialing, uint32_t method)
 {
     dialing->method = method;
     if (method != DIALING_PLAIN) {
-        CHECK(dialing->keys != NULL);
+        CHECK(dialing->keys != nullptr);
         memcpy(dialing->server_key,
                dialing->keys->public_keys[method][dialing->member_index],
                CURVE_KEY_BYTES);
@@ -23,7 +23,7 @@ void dialing_init(struct dialing *dialing,
 {
     *dialing = (struct dialing){.keys = keys,
                                 .member_index = member,
-                                .allows_plain = keys == NULL || is_mixed};
+                                .allows_plain = keys == nullptr || is_mixed};
     choose(dialing, dialing->allows_plain ? DIALING_PLAIN : 0);
 }
 
@@ -62,12 +62,12 @@ bool dialing_follow_keys(struct dialing *dialing)
 
 void dialing_succeed(struct dialing *dialing)
 {
-    dialing->streak = (struct dialing_streak){0};
+    dialing->streak = (struct dialing_streak){};
 }
 
 static uint32_t count_lines(const struct dialing *dialing)
 {
-    return dialing->keys == NULL ? 0 : dialing->keys->secrets.count;
+    return dialing->keys == nullptr ? 0 : dialing->keys->secrets.count;
 }
 
 static uint32_t count_methods(const struct dialing *dialing)
@@ -94,7 +94,7 @@ dialing_fail(struct dialing *dialing, enum dialing_failure failure, uint64_t now
         *streak = (struct dialing_streak){.first_ms = now_ms};
     }
     // A node that tries both mechanisms always meets a mismatch.
-    bool tries_both = dialing->keys != NULL && dialing->allows_plain;
+    bool tries_both = dialing->keys != nullptr && dialing->allows_plain;
     if (failure == DIALING_MISMATCH && tries_both) {
         failure = DIALING_CLOSED;
     }
@@ -151,7 +151,7 @@ bool dialing_explain(const struct dialing *dialing,
     if (failure == DIALING_FAILURES) {
         return false;
     }
-    if (dialing->keys == NULL) {
+    if (dialing->keys == nullptr) {
         explain_without_secret(failure, name, out);
     } else if (failure == DIALING_DENIED) {
         error_add(out,
@@ -187,7 +187,7 @@ void dialing_maybe_log(struct dialing *dialing,
         return;
     }
     dialing->streak.log_at_ms[failure] = now_ms + DIALING_LOG_INTERVAL_MS;
-    struct error why = {0};
+    struct error why = {};
     (void)dialing_explain(dialing, name, now_ms, &why);
     log_line(LOG_LEVEL_WARN, "event=peer_refuses peer=%s address=%s meaning=\"%s\"", name,
              address, why.text);

@@ -54,8 +54,8 @@ struct lookup *lookup_new(const struct address *named, const char *peer)
 void lookup_destroy(struct lookup **lookup_slot)
 {
     struct lookup *lookup = *lookup_slot;
-    *lookup_slot = NULL;
-    if (lookup != NULL) {
+    *lookup_slot = nullptr;
+    if (lookup != nullptr) {
         task_destroy(&lookup->preferred);
         task_destroy(&lookup->rest);
         free(lookup);

@@ -70,7 +70,7 @@ struct peer {
 
 static bool has_keys(const struct peer *peer)
 {
-    return peer->dialing.keys != NULL;
+    return peer->dialing.keys != nullptr;
 }
 
 static bool
@@ -83,12 +83,12 @@ open_sockets(struct peer *peer, void *zmq_context, const struct peer_settings *s
                    atomic_fetch_add(&opened_count, 1));
     peer->dealer = dealer_open(zmq_context, settings);
     peer->urgent = dealer_open(zmq_context, settings);
-    if (peer->dealer == NULL || peer->urgent == NULL ||
+    if (peer->dealer == nullptr || peer->urgent == nullptr ||
         zmq_socket_monitor(peer->dealer, endpoint, EVENTS) != 0) {
         return false;
     }
     peer->monitor = zmq_socket(zmq_context, ZMQ_PAIR);
-    if (peer->monitor == NULL) {
+    if (peer->monitor == nullptr) {
         return false;
     }
     socket_set(peer->monitor, ZMQ_RCVHWM,
@@ -138,12 +138,12 @@ struct peer *peer_open(void *zmq_context,
                        const struct peer_settings *settings,
                        struct error *out_error)
 {
-    struct address address = {0};
-    struct error why = {0};
+    struct address address = {};
+    struct error why = {};
     if (!address_read("tcp://", settings->endpoint, &address, &why)) {
         (void)error_set(out_error, "cannot use the address %s of %s: %s",
                         settings->endpoint, settings->name, why.text);
-        return NULL;
+        return nullptr;
     }
     struct peer *peer = alloc_zeroed(1, sizeof *peer);
     (void)snprintf(peer->name, sizeof peer->name, "%s", settings->name);
@@ -155,10 +155,10 @@ struct peer *peer_open(void *zmq_context,
                         "of open files (ulimit -n)",
                         zmq_strerror(zmq_errno()));
         peer_close(&peer);
-        return NULL;
+        return nullptr;
     }
     // A descriptor reports input only after a read has found none.
-    (void)zmq_recv(peer->monitor, NULL, 0, ZMQ_DONTWAIT);
+    (void)zmq_recv(peer->monitor, nullptr, 0, ZMQ_DONTWAIT);
     peer->port = address.port;
     peer->listener = settings->listener;
     if (address.name[0] != '\0') {
@@ -176,18 +176,18 @@ struct peer *peer_open(void *zmq_context,
 void peer_close(struct peer **peer_slot)
 {
     struct peer *peer = *peer_slot;
-    *peer_slot = NULL;
-    if (peer == NULL) {
+    *peer_slot = nullptr;
+    if (peer == nullptr) {
         return;
     }
-    if (peer->dealer != NULL) {
-        (void)zmq_socket_monitor(peer->dealer, NULL, 0);
+    if (peer->dealer != nullptr) {
+        (void)zmq_socket_monitor(peer->dealer, nullptr, 0);
         (void)zmq_close(peer->dealer);
     }
-    if (peer->urgent != NULL) {
+    if (peer->urgent != nullptr) {
         (void)zmq_close(peer->urgent);
     }
-    if (peer->monitor != NULL) {
+    if (peer->monitor != nullptr) {
         (void)zmq_close(peer->monitor);
     }
     lookup_destroy(&peer->lookup);
@@ -206,7 +206,7 @@ void peer_descriptors(const struct peer *peer, int out_descriptors[PEER_SOCKETS]
 
 const struct address *peer_address(const struct peer *peer)
 {
-    return peer->address.port == 0 ? NULL : &peer->address;
+    return peer->address.port == 0 ? nullptr : &peer->address;
 }
 
 bool peer_is_too_old(const struct peer *peer)
@@ -300,7 +300,7 @@ void peer_note_responder(struct peer *peer, const char *stranger)
     if (!peer->is_up) {
         return; // the name comes first
     }
-    if (stranger == NULL) {
+    if (stranger == nullptr) {
         peer->is_stranger = false;
         peer->fits_until_ms = peer->now_ms + FITS_MS;
         return;
@@ -342,7 +342,7 @@ static void take_name(struct peer *peer, zmq_msg_t *message)
     if (is_expected && !peer->is_up && is_usable) {
         peer->is_up = peer->has_come_up = true;
         peer->is_secure = suffix_bytes > 0;
-        bool is_too_old = zmq_msg_gets(message, PEER_ATTACHMENTS_PROPERTY) == NULL;
+        bool is_too_old = zmq_msg_gets(message, PEER_ATTACHMENTS_PROPERTY) == nullptr;
         peer->too_old_until_ms = is_too_old ? peer->now_ms + TOO_OLD_MS : 0;
         peer->is_stranger = false;
         dialing_succeed(&peer->dialing);
@@ -350,7 +350,7 @@ static void take_name(struct peer *peer, zmq_msg_t *message)
             log_up(peer);
         }
     } else if (!is_expected) {
-        struct error meaning = {0};
+        struct error meaning = {};
         (void)error_set(&meaning, "this address answers as %s, not %s", name, peer->name);
         note_stranger(peer, meaning.text);
     }
@@ -392,7 +392,7 @@ bool peer_take_reply(struct peer *peer, struct cs_buffer *out_frame)
     }
     buffer_fini(out_frame);
     *out_frame = peer->reply;
-    peer->reply = (struct cs_buffer){0};
+    peer->reply = (struct cs_buffer){};
     return true;
 }
 
@@ -537,7 +537,7 @@ static bool follow_choice(struct peer *peer)
     struct in6_addr ip;
     enum address_choice_sign sign = find_sign(peer);
     peer->has_connected = false;
-    if (peer->lookup != NULL) {
+    if (peer->lookup != nullptr) {
         (void)lookup_take(peer->lookup, &peer->choice);
     }
     if (address_choice_step(&peer->choice, sign, peer->now_ms, &ip)) {
@@ -626,7 +626,7 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
                  peer->text);
     }
     peer->retry_at_ms = now_ms + RETRY_MS;
-    if (peer->lookup != NULL) {
+    if (peer->lookup != nullptr) {
         lookup_start(peer->lookup);
     }
     if (peer->is_looped) {

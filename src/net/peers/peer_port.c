@@ -66,7 +66,7 @@ static enum zap_verdict judge(void *context, struct zap_request *request)
     }
     static_assert(sizeof request->user_id > LINE_ID_LENGTH, "a key fits a user id");
     const uint8_t *line_key = port->settings.keys->own[0].public_key;
-    CHECK(zmq_z85_encode(request->user_id, line_key, CURVE_KEY_BYTES) != NULL);
+    CHECK(zmq_z85_encode(request->user_id, line_key, CURVE_KEY_BYTES) != nullptr);
     return ZAP_ADMIT;
 }
 
@@ -94,11 +94,11 @@ static void set_mechanism(struct peer_port *port, bool needs_curve)
     }
     const struct curve_pair *own = &settings->keys->own[0];
     memcpy(port->public_key, own->public_key, CURVE_KEY_BYTES);
-    CHECK(zmq_z85_encode(port->line_id, own->public_key, CURVE_KEY_BYTES) != NULL);
+    CHECK(zmq_z85_encode(port->line_id, own->public_key, CURVE_KEY_BYTES) != nullptr);
     zap_require(polled_use(&port->router), CURVE_PORT_PEER, own->secret_key);
     for (uint32_t i = 0; i < port->binding_count; i++) {
         struct binding *binding = &port->bindings[i];
-        if (binding->preauth == NULL) {
+        if (binding->preauth == nullptr) {
             binding->preauth = preauth_limit_open(CURVE_PORT_PEER, binding->endpoint);
         }
     }
@@ -106,17 +106,17 @@ static void set_mechanism(struct peer_port *port, bool needs_curve)
 
 static bool bind_endpoint(struct peer_port *port, const char *endpoint)
 {
-    socket_set(polled_use(&port->router), ZMQ_IPV6, strchr(endpoint, '[') != NULL);
+    socket_set(polled_use(&port->router), ZMQ_IPV6, strchr(endpoint, '[') != nullptr);
     if (is_curve(port)) {
         return zmq_bind(polled_use(&port->router), endpoint) == 0;
     }
-    if (port->inbox != NULL) {
+    if (port->inbox != nullptr) {
         return inbox_bind(port->inbox, polled_use(&port->router), endpoint);
     }
     const struct inbox_settings inbox = {.endpoint = endpoint,
                                          .capacity_bytes = INBOX_BYTES};
     port->inbox = inbox_open(polled_use(&port->router), &inbox);
-    return port->inbox != NULL;
+    return port->inbox != nullptr;
 }
 
 static bool bind_port(struct peer_port *port, struct error *out_error)
@@ -129,7 +129,7 @@ static bool bind_port(struct peer_port *port, struct error *out_error)
         peer_tcp_end_bind();
         if (!is_bound) {
             bind_error_format(
-                port->settings.as_etcd != NULL ? "--listen-peer-urls" : "peer",
+                port->settings.as_etcd != nullptr ? "--listen-peer-urls" : "peer",
                 binding->endpoint, zmq_errno(), out_error->text, sizeof out_error->text);
             return false;
         }
@@ -137,7 +137,7 @@ static bool bind_port(struct peer_port *port, struct error *out_error)
                              &bytes) == 0);
     }
     port->was_bound = true;
-    if (port->settings.keys != NULL) {
+    if (port->settings.keys != nullptr) {
         log_line(LOG_LEVEL_INFO, "event=peer_port transport=%s",
                  is_curve(port) ? "curve" : "plain");
     }
@@ -146,8 +146,8 @@ static bool bind_port(struct peer_port *port, struct error *out_error)
 
 static bool bind_first(struct peer_port *port, struct error *out_error)
 {
-    struct error why = {0};
-    if (port->settings.as_etcd != NULL && port->settings.as_etcd->is_peer_closed) {
+    struct error why = {};
+    if (port->settings.as_etcd != nullptr && port->settings.as_etcd->is_peer_closed) {
         return true;
     }
     if (port->binding_count == 0) {
@@ -171,10 +171,10 @@ open_router(void *zmq_context, const struct peer_port_settings *settings, bool i
 {
     uint32_t overhead_bytes = is_plain ? 0 : CURVE_FRAME_BYTES;
     void *router = zmq_socket(zmq_context, ZMQ_ROUTER);
-    if (router == NULL) {
-        return NULL;
+    if (router == nullptr) {
+        return nullptr;
     }
-    dealer_set_shared_options(router, zmq_context, settings->keys != NULL);
+    dealer_set_shared_options(router, zmq_context, settings->keys != nullptr);
     socket_limit_frames(router, (int64_t)settings->frame_bytes_max + overhead_bytes);
     socket_set(router, ZMQ_RCVHWM, is_plain ? 0 : (int)settings->queue_messages_max);
     socket_set(router, ZMQ_SNDHWM, PEER_RESPONSES_MAX);
@@ -190,11 +190,12 @@ static bool
 open_routers(struct peer_port *port, void *zmq_context, struct error *out_error)
 {
     const struct peer_port_settings *settings = &port->settings;
-    bool needs_curve = settings->keys != NULL;
+    bool needs_curve = settings->keys != nullptr;
     bool needs_plain = !needs_curve || settings->is_mixed;
-    port->plain = needs_plain ? open_router(zmq_context, settings, true) : NULL;
-    port->curve = needs_curve ? open_router(zmq_context, settings, false) : NULL;
-    if ((needs_plain && port->plain == NULL) || (needs_curve && port->curve == NULL)) {
+    port->plain = needs_plain ? open_router(zmq_context, settings, true) : nullptr;
+    port->curve = needs_curve ? open_router(zmq_context, settings, false) : nullptr;
+    if ((needs_plain && port->plain == nullptr) ||
+        (needs_curve && port->curve == nullptr)) {
         return error_set(out_error,
                          "cannot open the socket for the other nodes: %s. Raise the "
                          "limit of open files (ulimit -n)",
@@ -207,7 +208,7 @@ open_routers(struct peer_port *port, void *zmq_context, struct error *out_error)
 static void add_binding(struct peer_port *port, const char *endpoint)
 {
     char *added = port->bindings[port->binding_count].endpoint;
-    if (port->settings.as_etcd != NULL) {
+    if (port->settings.as_etcd != nullptr) {
         transport_widen(endpoint, added);
     } else {
         (void)snprintf(added, SETTINGS_TEXT_BYTES, "%s", endpoint);
@@ -222,11 +223,11 @@ static void add_binding(struct peer_port *port, const char *endpoint)
 static void list_bindings(struct peer_port *port)
 {
     const struct as_etcd *as_etcd = port->settings.as_etcd;
-    if (as_etcd != NULL && as_etcd->is_peer_closed) {
+    if (as_etcd != nullptr && as_etcd->is_peer_closed) {
         return;
     }
     add_binding(port, port->settings.endpoint);
-    for (uint32_t i = 0; as_etcd != NULL && i < as_etcd->peer_listener_count; i++) {
+    for (uint32_t i = 0; as_etcd != nullptr && i < as_etcd->peer_listener_count; i++) {
         add_binding(port, as_etcd->peer_listeners[i]);
     }
 }
@@ -241,7 +242,7 @@ struct peer_port *peer_port_open(void *zmq_context,
     (void)zmq_msg_init(&port->connection);
     (void)zmq_msg_init(&port->frame);
     (void)zmq_msg_init(&port->attachment);
-    if (settings->keys != NULL) {
+    if (settings->keys != nullptr) {
         zap_serve(settings->zap, CURVE_PORT_PEER, judge, port);
     }
     if (!open_routers(port, zmq_context, out_error) || !bind_first(port, out_error)) {
@@ -253,17 +254,17 @@ struct peer_port *peer_port_open(void *zmq_context,
 void peer_port_close(struct peer_port **port_slot)
 {
     struct peer_port *port = *port_slot;
-    *port_slot = NULL;
-    if (port == NULL) {
+    *port_slot = nullptr;
+    if (port == nullptr) {
         return;
     }
-    if (port->settings.keys != NULL) {
-        zap_serve(port->settings.zap, CURVE_PORT_PEER, NULL, NULL);
+    if (port->settings.keys != nullptr) {
+        zap_serve(port->settings.zap, CURVE_PORT_PEER, nullptr, nullptr);
     }
-    if (port->plain != NULL) {
+    if (port->plain != nullptr) {
         (void)zmq_close(port->plain);
     }
-    if (port->curve != NULL) {
+    if (port->curve != nullptr) {
         (void)zmq_close(port->curve);
     }
     close_guards(port);
@@ -297,7 +298,7 @@ static bool receive_rest(struct peer_port *port)
 static bool has_current_line(const struct peer_port *port)
 {
     const char *user_id = zmq_msg_gets(&port->frame, "User-Id");
-    return user_id != NULL && strcmp(user_id, port->line_id) == 0;
+    return user_id != nullptr && strcmp(user_id, port->line_id) == 0;
 }
 
 bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame)
@@ -332,7 +333,7 @@ static void free_message(void *message)
 struct shared *peer_port_take_attachment(struct peer_port *port)
 {
     if (zmq_msg_more(&port->frame) == 0) {
-        return NULL;
+        return nullptr;
     }
     zmq_msg_t *message = alloc_bytes(sizeof *message);
     CHECK(zmq_msg_init(message) == 0);
@@ -348,10 +349,10 @@ bool peer_port_read_source(const struct peer_port *port, struct in6_addr *out_ip
     char text[ADDRESS_TEXT_BYTES];
     struct address address;
     struct error unused;
-    if (ip == NULL) {
+    if (ip == nullptr) {
         return false;
     }
-    bool is_ipv6 = strchr(ip, ':') != NULL;
+    bool is_ipv6 = strchr(ip, ':') != nullptr;
     (void)snprintf(text, sizeof text, "%s%s%s:1", is_ipv6 ? "[" : "", ip,
                    is_ipv6 ? "]" : "");
     if (!address_read("", text, &address, &unused) || address.name[0] != '\0') {
@@ -372,7 +373,7 @@ static void respond(struct peer_port *port, const void *data, size_t bytes)
 void peer_port_reply(struct peer_port *port, struct cs_view frame)
 {
     const uint8_t mark = PEER_REPLY_MARK;
-    struct cs_buffer reply = {0};
+    struct cs_buffer reply = {};
     buffer_append(&reply, &mark, sizeof mark);
     buffer_append(&reply, frame.data, frame.bytes);
     respond(port, reply.data, reply.bytes);
@@ -382,7 +383,7 @@ void peer_port_reply(struct peer_port *port, struct cs_view frame)
 void peer_port_send_name(struct peer_port *port)
 {
     const struct peer_port_settings *settings = &port->settings;
-    bool is_secure = settings->keys != NULL && !settings->is_mixed;
+    bool is_secure = settings->keys != nullptr && !settings->is_mixed;
     char response[TEXT_BYTES];
     (void)snprintf(response, sizeof response, "%s%s", settings->name,
                    is_secure ? PEER_SECURE_SUFFIX : "");
@@ -400,7 +401,7 @@ static bool is_outdated(const struct peer_port *port, bool needs_curve)
 static void drain_unused(const struct peer_port *port)
 {
     void *unused = is_curve(port) ? port->plain : port->curve;
-    while (unused != NULL && zmq_recv(unused, NULL, 0, ZMQ_DONTWAIT) >= 0) {
+    while (unused != nullptr && zmq_recv(unused, nullptr, 0, ZMQ_DONTWAIT) >= 0) {
     }
 }
 
@@ -437,7 +438,7 @@ static void follow_keys(struct peer_port *port, bool has_secure_peer)
     }
     drain_unused(port);
     for (uint32_t i = 0; i < port->binding_count; i++) {
-        if (port->bindings[i].preauth != NULL) {
+        if (port->bindings[i].preauth != nullptr) {
             preauth_limit_review(port->bindings[i].preauth, port->now_ms);
         }
     }
@@ -447,7 +448,7 @@ void peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now
 {
     port->now_ms = now_ms;
     inbox_review(port->inbox, &port->router, now_ms);
-    if (port->settings.keys != NULL) {
+    if (port->settings.keys != nullptr) {
         follow_keys(port, has_secure_peer);
     }
     if (port->bound_count < port->binding_count && now_ms >= port->bind_at_ms) {

@@ -54,7 +54,7 @@ struct peers {
 
 static const struct peer_keys *keys_of(const struct peers *peers)
 {
-    return peers->settings.keyring == NULL ? NULL : &peers->keys;
+    return peers->settings.keyring == nullptr ? nullptr : &peers->keys;
 }
 
 static bool open_port(struct peers *peers, struct error *out_error)
@@ -72,14 +72,14 @@ static bool open_port(struct peers *peers, struct error *out_error)
         .is_mixed = settings->is_mixed,
     };
     peers->port = peer_port_open(peers->zmq_context, &port_settings, out_error);
-    return peers->port != NULL;
+    return peers->port != nullptr;
 }
 
 static bool is_ipv6_only(const struct peers *peers, const char *name)
 {
     for (size_t i = 0; i < PEERS_MEMBERS_MAX; i++) {
         const char *listed = peers->settings.ipv6_only_names[i];
-        if (listed != NULL && strcmp(listed, name) == 0) {
+        if (listed != nullptr && strcmp(listed, name) == 0) {
             return true;
         }
     }
@@ -102,7 +102,7 @@ static bool watch(const struct peers *peers, const struct peer *peer, int operat
 
 static void close_other(struct peers *peers, uint32_t member)
 {
-    if (peers->others[member] != NULL) {
+    if (peers->others[member] != nullptr) {
         // zmq_close() closes the descriptors later, and signals them meanwhile.
         (void)watch(peers, peers->others[member], EPOLL_CTL_DEL);
         TSAN_HAND_OVER(TSAN_DESCRIPTORS);
@@ -114,7 +114,7 @@ static void close_other(struct peers *peers, uint32_t member)
 static void maybe_open_other(struct peers *peers, uint32_t member)
 {
     struct route *route = &peers->routes[member];
-    if (peers->others[member] != NULL || route->address[0] == '\0') {
+    if (peers->others[member] != nullptr || route->address[0] == '\0') {
         return;
     }
     const struct peer_settings settings = {
@@ -128,14 +128,14 @@ static void maybe_open_other(struct peers *peers, uint32_t member)
         .member_index = member,
         .is_mixed = peers->settings.is_mixed,
     };
-    struct error why = {0};
+    struct error why = {};
     peers->others[member] = peer_open(peers->zmq_context, &settings, &why);
-    if (peers->others[member] != NULL &&
+    if (peers->others[member] != nullptr &&
         !watch(peers, peers->others[member], EPOLL_CTL_ADD)) {
         (void)error_set(&why, "cannot poll its sockets: out of memory or epoll watches");
         close_other(peers, member);
     }
-    if (peers->others[member] == NULL && !route->is_failure_logged) {
+    if (peers->others[member] == nullptr && !route->is_failure_logged) {
         route->is_failure_logged = true;
         log_line(LOG_LEVEL_ERROR, "event=peer_unusable peer=%s", route->name);
         log_message("%s", why.text);
@@ -149,8 +149,8 @@ void peers_route(struct peers *peers,
 {
     CHECK(member < PEERS_MEMBERS_MAX);
     struct route *old = &peers->routes[member];
-    struct route route = {0};
-    if (address != NULL && address[0] != '\0') {
+    struct route route = {};
+    if (address != nullptr && address[0] != '\0') {
         (void)snprintf(route.name, sizeof route.name, "%s", name);
         (void)snprintf(route.address, sizeof route.address, "%s", address);
     }
@@ -159,7 +159,7 @@ void peers_route(struct peers *peers,
     }
     close_other(peers, member);
     *old = route;
-    if (keys_of(peers) != NULL) {
+    if (keys_of(peers) != nullptr) {
         peer_keys_set_name(&peers->keys, member, route.name);
     }
     maybe_open_other(peers, member);
@@ -175,16 +175,17 @@ static void check_listener(struct peers *peers)
 {
     const struct peers_settings *settings = &peers->settings;
     const char *advertised = settings->advertised_endpoint;
-    struct address bound = {0};
-    struct address given = {0};
-    struct error ignored = {0};
+    struct address bound = {};
+    struct address given = {};
+    struct error ignored = {};
     if (!address_read("tcp://", settings->bind_endpoint, &bound, &ignored) ||
         !address_read("tcp://", advertised, &given, &ignored)) {
         return;
     }
     peers->listener = bound;
     const struct as_etcd *as_etcd = settings->as_etcd;
-    if (as_etcd != NULL && (as_etcd->peer_listener_count > 0 || address_is_any(&bound))) {
+    if (as_etcd != nullptr &&
+        (as_etcd->peer_listener_count > 0 || address_is_any(&bound))) {
         return; // it has further addresses, of either family
     }
     if (address_is_loopback(&bound) && address_is_loopback(&given)) {
@@ -208,7 +209,7 @@ struct peers *peers_open(void *zmq_context,
     struct peers *peers = alloc_zeroed(1, sizeof *peers);
     peers->settings = *settings;
     peers->zmq_context = zmq_context;
-    if (settings->keyring != NULL) {
+    if (settings->keyring != nullptr) {
         peer_keys_init(&peers->keys, settings->keyring, settings->name);
     }
     peers->epoll = epoll_create1(EPOLL_CLOEXEC);
@@ -221,7 +222,7 @@ struct peers *peers_open(void *zmq_context,
     }
     if (peers->epoll < 0 || !open_port(peers, out_error)) {
         peers_close(&peers);
-        return NULL;
+        return nullptr;
     }
     check_listener(peers);
     return peers;
@@ -230,7 +231,7 @@ struct peers *peers_open(void *zmq_context,
 void peers_close(struct peers **peers_slot)
 {
     struct peers *peers = *peers_slot;
-    if (peers == NULL) {
+    if (peers == nullptr) {
         return;
     }
     for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
@@ -242,7 +243,7 @@ void peers_close(struct peers **peers_slot)
     }
     buffer_fini(&peers->reply);
     free(peers);
-    *peers_slot = NULL;
+    *peers_slot = nullptr;
 }
 
 struct polled_socket *peers_socket(const struct peers *peers)
@@ -258,14 +259,14 @@ int peers_descriptor(const struct peers *peers)
 static bool is_isolated(const struct peers *peers)
 {
     const struct fault_switch *faults = peers->settings.faults;
-    return faults != NULL && atomic_load(&faults->is_isolated);
+    return faults != nullptr && atomic_load(&faults->is_isolated);
 }
 
 static bool may_send(const struct peers *peers, uint32_t member, struct cs_view frame)
 {
     CHECK(member < PEERS_MEMBERS_MAX);
     CHECK(frame.bytes > 0 && frame.bytes <= peers->settings.frame_bytes_max);
-    return peers->others[member] != NULL && !is_isolated(peers);
+    return peers->others[member] != nullptr && !is_isolated(peers);
 }
 
 static void count(struct peers *peers, uint32_t member, size_t bytes, bool is_sent)
@@ -340,7 +341,8 @@ bool peers_receive_reply(struct peers *peers, struct cs_view *out_frame)
     for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
         // The frame moves here, because handling it may close its route.
         struct peer *peer = peers->others[member];
-        if (peer != NULL && peer_take_reply(peer, &peers->reply) && !is_isolated(peers)) {
+        if (peer != nullptr && peer_take_reply(peer, &peers->reply) &&
+            !is_isolated(peers)) {
             *out_frame = view_of_buffer(&peers->reply);
             peers->reply_member = member;
             return true;
@@ -351,7 +353,7 @@ bool peers_receive_reply(struct peers *peers, struct cs_view *out_frame)
 
 void peers_note_responder(struct peers *peers, const char *stranger)
 {
-    if (peers->others[peers->reply_member] != NULL) {
+    if (peers->others[peers->reply_member] != nullptr) {
         peer_note_responder(peers->others[peers->reply_member], stranger);
     }
 }
@@ -371,7 +373,7 @@ uint32_t peers_too_old(const struct peers *peers)
     uint32_t mask = 0;
     for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
         const struct peer *peer = peers->others[member];
-        mask |= (uint32_t)(peer != NULL && peer_is_too_old(peer)) << member;
+        mask |= (uint32_t)(peer != nullptr && peer_is_too_old(peer)) << member;
     }
     return mask;
 }
@@ -379,7 +381,7 @@ uint32_t peers_too_old(const struct peers *peers)
 void peers_hint(struct peers *peers, uint32_t member, struct in6_addr ip)
 {
     CHECK(member < PEERS_MEMBERS_MAX);
-    if (peers->others[member] != NULL) {
+    if (peers->others[member] != nullptr) {
         peer_hint(peers->others[member], ip);
     }
 }
@@ -395,7 +397,8 @@ void peers_hint_caller(struct peers *peers, uint32_t member)
 bool peers_receive_lost(struct peers *peers, uint32_t *out_member)
 {
     for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
-        if (peers->others[member] != NULL && peer_receive_lost(peers->others[member])) {
+        if (peers->others[member] != nullptr &&
+            peer_receive_lost(peers->others[member])) {
             *out_member = member;
             return true;
         }
@@ -412,10 +415,10 @@ bool peers_take_arrival(struct peers *peers)
     bool has_arrived = peers->was_asked;
     for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
         struct peer *peer = peers->others[member];
-        if (peer != NULL && peers->was_asked) {
+        if (peer != nullptr && peers->was_asked) {
             peer_end_backoff(peer);
         }
-        has_arrived |= peer != NULL && peer_take_arrival(peer);
+        has_arrived |= peer != nullptr && peer_take_arrival(peer);
     }
     peers->was_asked = false;
     peers->arrival_count += has_arrived;
@@ -429,7 +432,7 @@ static bool is_on_this_machine(const struct address *address)
     }
     // bind() succeeds only for addresses of this machine.
     const struct address any_port = {.ip = address->ip};
-    struct sockaddr_storage at = {0};
+    struct sockaddr_storage at = {};
     socklen_t at_bytes = address_to_socket(&any_port, &at);
     int probe = socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     bool is_bound = probe >= 0 && bind(probe, (void *)&at, at_bytes) == 0;
@@ -462,8 +465,9 @@ static void warn_if_hidden(struct peers *peers)
 {
     for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
         const struct peer *peer = peers->others[member];
-        const struct address *address = peer == NULL ? NULL : peer_address(peer);
-        if (peers->hidden.port != 0 && address != NULL && !is_on_this_machine(address)) {
+        const struct address *address = peer == nullptr ? nullptr : peer_address(peer);
+        if (peers->hidden.port != 0 && address != nullptr &&
+            !is_on_this_machine(address)) {
             log_hidden(peers, member);
             peers->hidden.port = 0;
         }
@@ -477,7 +481,7 @@ static void reconnect_others(struct peers *peers, uint64_t now_ms)
     for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
         maybe_open_other(peers, member);
         struct peer *peer = peers->others[member];
-        if (peer != NULL) {
+        if (peer != nullptr) {
             peer_note_missed(peer, (peers->missed >> member & 1u) != 0);
             peer_reconnect(peer, now_ms);
             peers->roaming |= (uint32_t)peer_is_roaming(peer) << member;
@@ -488,11 +492,11 @@ static void reconnect_others(struct peers *peers, uint64_t now_ms)
 
 static void follow_keyring(struct peers *peers)
 {
-    if (keys_of(peers) == NULL || !peer_keys_refresh(&peers->keys)) {
+    if (keys_of(peers) == nullptr || !peer_keys_refresh(&peers->keys)) {
         return;
     }
     for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
-        if (peers->others[member] != NULL) {
+        if (peers->others[member] != nullptr) {
             peer_follow_keys(peers->others[member]);
         }
     }
@@ -513,7 +517,8 @@ void peers_reconnect(struct peers *peers, uint64_t now_ms)
 bool peers_explain(const struct peers *peers, struct error *out)
 {
     for (uint32_t member = 0; member < PEERS_MEMBERS_MAX; member++) {
-        if (peers->others[member] != NULL && peer_explain(peers->others[member], out)) {
+        if (peers->others[member] != nullptr &&
+            peer_explain(peers->others[member], out)) {
             return true;
         }
     }

@@ -27,7 +27,7 @@ static const char *const KEPT_PREFIXES[KEPT_KINDS] = {"before-recovery-",
 /* The name of a subdirectory with old files, such as before-recovery-2; "" for the number 0. */
 struct datadir_name datadir_kept_name(enum datadir_kept kind, uint32_t number)
 {
-    struct datadir_name name = {0};
+    struct datadir_name name = {};
     if (number > 0) {
         (void)snprintf(name.text, sizeof name.text, "%s%u", KEPT_PREFIXES[kind], number);
     }
@@ -64,7 +64,7 @@ static void note_name(void *context, const char *name)
     }
     for (size_t kind = 0; kind < KEPT_KINDS; kind++) {
         size_t bytes = strlen(KEPT_PREFIXES[kind]);
-        char *end = NULL;
+        char *end = nullptr;
         if (strncmp(name, KEPT_PREFIXES[kind], bytes) != 0) {
             continue;
         }
@@ -77,7 +77,7 @@ static void note_name(void *context, const char *name)
 
 int datadir_list(const struct files *files, struct datadir_listing *out)
 {
-    *out = (struct datadir_listing){0};
+    *out = (struct datadir_listing){};
     return -files->list(files->context, &(const struct files_listing){note_name, out});
 }
 
@@ -104,7 +104,7 @@ struct datadir_name datadir_find_kept(const struct files *files)
 bool datadir_read_superblock(const struct files *files, struct superblock *out)
 {
     struct superblock_file file;
-    *out = (struct superblock){0};
+    *out = (struct superblock){};
     superblock_init(&file, files);
     bool is_valid = superblock_read(&file, out) == SUPERBLOCK_VALID;
     superblock_fini(&file);
@@ -134,7 +134,7 @@ enum wal_status datadir_open_log(struct wal **out_wal,
 enum datadir_usage datadir_find_usage(const struct files *files, struct wal_recovery *out)
 {
     struct superblock superblock;
-    struct wal *wal = NULL;
+    struct wal *wal = nullptr;
     bool is_valid = datadir_read_superblock(files, &superblock);
     if (!is_valid || superblock.config.started != 0) {
         return is_valid ? USAGE_STARTED : USAGE_UNKNOWN;

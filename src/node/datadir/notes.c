@@ -13,9 +13,9 @@ static const char RECOVERY[] = "recovery";
 
 int note_read(const struct files *files, const char *name, struct error *out)
 {
-    struct cs_buffer page = {0};
+    struct cs_buffer page = {};
     int error = small_file_read(files, name, FILES_ALIGN_BYTES, &page);
-    *out = (struct error){0};
+    *out = (struct error){};
     (void)store_view(out->text, view_of(page.data, smaller(page.bytes, ERROR_BYTES - 1)));
     buffer_fini(&page);
     return error;
@@ -41,7 +41,7 @@ int note_read_source(const struct files *files, struct source_note *out)
     struct error note;
     uint8_t id[ID_BYTES];
     int error = note_read(files, SOURCE_NOTE_NAME, &note);
-    *out = (struct source_note){0};
+    *out = (struct source_note){};
     if (error != 0 || !hex_decode(view_of(note.text, DIGITS), id, sizeof id)) {
         return error == ENOENT ? 0 : error;
     }

@@ -55,7 +55,7 @@ static void sync_place(struct work *work, const char *place)
 
 static struct datadir_listing list(struct work *work, const char *place)
 {
-    struct datadir_listing listing = {0};
+    struct datadir_listing listing = {};
     struct files inside;
     if (enter(work, place, &inside)) {
         work->error = datadir_list(&inside, &listing);
@@ -105,12 +105,12 @@ static void sweep_file(void *context, const char *name)
     const struct sweep *sweep = context;
     const struct files *files = sweep->work->files;
     const struct path from = path_of(sweep->from, name);
-    bool takes_all = sweep->to == NULL && sweep->from[0] != '\0';
+    bool takes_all = sweep->to == nullptr && sweep->from[0] != '\0';
     if (sweep->work->error != 0 || strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
         (!takes_all && !datadir_is_node_file(name))) {
         return;
     }
-    sweep->work->error = sweep->to == NULL
+    sweep->work->error = sweep->to == nullptr
                              ? -files->remove_file(files->context, from.text)
                              : -files->rename_file(files->context, from.text,
                                                    path_of(sweep->to, name).text);
@@ -121,7 +121,7 @@ static void sweep_files(struct work *work, const char *from, const char *to)
 {
     struct sweep sweep = {work, from, to};
     visit(work, from, &(const struct files_listing){sweep_file, &sweep});
-    if (to != NULL) {
+    if (to != nullptr) {
         sync_place(work, to);
     }
     sync_place(work, from);
@@ -129,7 +129,7 @@ static void sweep_files(struct work *work, const char *from, const char *to)
 
 static void delete_place(struct work *work, const char *place)
 {
-    sweep_files(work, place, NULL);
+    sweep_files(work, place, nullptr);
     if (work->error == 0) {
         work->error = -work->files->remove_directory(work->files->context, place);
     }
@@ -164,8 +164,8 @@ int datadir_stage(const struct files *files, struct files *out_stage)
 static int name_directory(const struct files *stage, const struct files *files)
 {
     struct superblock_file file;
-    struct superblock superblock = {0};
-    struct files_identity directory = {0};
+    struct superblock superblock = {};
+    struct files_identity directory = {};
     superblock_init(&file, stage);
     int error = superblock_read(&file, &superblock) == SUPERBLOCK_VALID
                     ? -files->identify(files->context, FILES_DIRECTORY, &directory)
@@ -225,7 +225,7 @@ static void drop_if_spare(void *context, const char *name)
     enum segment_kind segment = SEGMENT_LOG;
     uint64_t number = 0;
     if (segment_parse_name(name, &segment, &number) && segment != SEGMENT_LOG) {
-        sweep_file(&(struct sweep){context, NAME(OLD), NULL}, name);
+        sweep_file(&(struct sweep){context, NAME(OLD), nullptr}, name);
     }
 }
 
@@ -254,7 +254,7 @@ static void end_old_files(struct work *work, struct datadir_name *out_kept)
 static void undo_recovering(struct work *work)
 {
     if (list(work, NAME(RECOVERING)).has[PART_SUPERBLOCK]) {
-        sweep_files(work, "", NULL);
+        sweep_files(work, "", nullptr);
         rename_durably(work, path_of(NAME(RECOVERING), SUPERBLOCK_NAME).text,
                        SUPERBLOCK_NAME);
     }
@@ -308,9 +308,9 @@ static void undo_aside(struct work *work, struct datadir_name *out_kept)
  */
 static void discard_restoring(struct work *work)
 {
-    struct wal_recovery unused = {0};
+    struct wal_recovery unused = {};
     struct superblock_file file;
-    struct superblock superblock = {0};
+    struct superblock superblock = {};
     superblock_init(&file, work->files);
     enum superblock_status status = superblock_read(&file, &superblock);
     work->error = status == SUPERBLOCK_UNREADABLE ? file.error : 0;
@@ -318,7 +318,7 @@ static void discard_restoring(struct work *work)
     bool is_unstarted = status == SUPERBLOCK_VALID && superblock.config.started == 0 &&
                         datadir_find_usage(work->files, &unused) != USAGE_STARTED;
     if (status == SUPERBLOCK_ABSENT || is_unstarted) {
-        sweep_files(work, "", NULL);
+        sweep_files(work, "", nullptr);
     }
     work->error =
         work->error != 0 ? work->error : note_remove(work->files, NAME(RESTORING));
@@ -358,7 +358,7 @@ static void settle_part(struct work *work,
 /* Finishes or undoes an interrupted replacement, so that only one set of files is in place. */
 static int settle(struct work work, struct datadir_name *out_kept)
 {
-    *out_kept = (struct datadir_name){0};
+    *out_kept = (struct datadir_name){};
     for (;;) {
         // The process before may have ended between a change and its sync.
         sync_place(&work, "");
@@ -391,7 +391,7 @@ bool datadir_replace(const struct files *files,
     int error = datadir_stage(files, &stage);
     if (error == 0) {
         is_filled =
-            change->fill == NULL || change->fill(&stage, change->context, out_why);
+            change->fill == nullptr || change->fill(&stage, change->context, out_why);
         stage.close_inside(stage.context);
     }
     error = is_filled ? datadir_commit(files, change->fate) : error;

@@ -185,7 +185,7 @@ static void stepped(void *context,
 
 struct replica_callbacks callbacks_of_replica(struct engine *engine)
 {
-    bool is_traced = engine->step_trace != NULL;
+    bool is_traced = engine->step_trace != nullptr;
     return (struct replica_callbacks){
         .context = engine,
         .clock_us = clock_now_us,
@@ -203,8 +203,8 @@ struct replica_callbacks callbacks_of_replica(struct engine *engine)
         .store_address_book = store_address_book,
         .first_unaudited = first_unaudited,
         .trace = trace,
-        .begun = is_traced ? step_begun : NULL,
-        .stepped = is_traced ? stepped : NULL,
+        .begun = is_traced ? step_begun : nullptr,
+        .stepped = is_traced ? stepped : nullptr,
     };
 }
 

@@ -48,7 +48,7 @@ static enum engine_exit open_step_trace(struct engine *engine, struct error *out
         return ENGINE_EXIT_OK;
     }
     engine->step_trace = step_trace_open(path, LIMIT_STEP_TRACE_BYTES);
-    if (engine->step_trace == NULL) {
+    if (engine->step_trace == nullptr) {
         (void)error_set(
             out_error,
             "cannot write CONSENS_TRACE=%s; set it to a writable file, or unset it",
@@ -120,18 +120,20 @@ void engine_ask_stop(struct engine *engine)
 
 static bool wants_restart(const struct engine *engine)
 {
-    return engine->replica != NULL && replica_halt(engine->replica) == PAXOS_HALT_NONE &&
+    return engine->replica != nullptr &&
+           replica_halt(engine->replica) == PAXOS_HALT_NONE &&
            replica_received(engine->replica)->slot != 0;
 }
 
 int engine_close(struct engine **engine_slot)
 {
     struct engine *engine = *engine_slot;
-    if (engine == NULL) {
+    if (engine == nullptr) {
         return ENGINE_EXIT_OK;
     }
     poll_set_close(&engine->input.set);
-    bool is_graceful = engine->replica != NULL && engine->exit_code == ENGINE_EXIT_OK &&
+    bool is_graceful = engine->replica != nullptr &&
+                       engine->exit_code == ENGINE_EXIT_OK &&
                        atomic_load(&engine->is_stop_requested);
     if (is_graceful) {
         members_writer_note_stop(&engine->members_writer, engine->recovery.boot);
@@ -139,13 +141,13 @@ int engine_close(struct engine **engine_slot)
     members_writer_fini(&engine->members_writer);
     snapshot_thread_stop(&engine->snapshot_thread);
     enum wal_status status = wal_thread_stop(&engine->wal_thread);
-    if (engine->wal != NULL) {
+    if (engine->wal != nullptr) {
         wal_close(&engine->wal);
     }
     if (status == WAL_OK && !starting_end(engine)) {
         status = WAL_FAILED;
     }
-    if (status == WAL_OK && engine->service != NULL && engine->urls.etcd[0] != '\0' &&
+    if (status == WAL_OK && engine->service != nullptr && engine->urls.etcd[0] != '\0' &&
         replica_halt(engine->replica) == PAXOS_HALT_NONE) {
         last_served_write(&engine->files, engine->recovery.boot,
                           service_shown_slot(engine->service));
@@ -166,7 +168,7 @@ int engine_close(struct engine **engine_slot)
         files_close_directory(&engine->files);
     }
     free(engine);
-    *engine_slot = NULL;
+    *engine_slot = nullptr;
     return status == WAL_OK ? ENGINE_EXIT_OK : ENGINE_EXIT_DISK_FAILED;
 }
 
@@ -201,7 +203,7 @@ static bool may_go_on(struct engine *engine)
 /* `reason` says why the log cannot grow, or is NULL if it can. */
 static void on_space(struct engine *engine, const char *reason)
 {
-    if (reason == NULL) {
+    if (reason == nullptr) {
         log_line(LOG_LEVEL_INFO, "event=disk_has_room");
     } else {
         log_line(LOG_LEVEL_WARN, "event=disk_full text=\"%s\"", reason);
@@ -234,7 +236,7 @@ static void on_slice(struct engine *engine, struct wal_completion *completion)
                              completion->compacted_chain, clock_now_ms());
     }
     replica_on_slice(engine->replica, completion->cookie,
-                     is_read ? &completion->slice : NULL, clock_now_ms());
+                     is_read ? &completion->slice : nullptr, clock_now_ms());
     wal_slice_fini(&completion->slice);
 }
 
@@ -254,7 +256,7 @@ static void on_completion(struct engine *engine, struct wal_completion *completi
         on_slice(engine, completion);
         break;
     case WAL_COMPLETION_SPACE:
-        on_space(engine, completion->has_space ? NULL : completion->message);
+        on_space(engine, completion->has_space ? nullptr : completion->message);
         break;
     case WAL_COMPLETION_SLOW:
         replica_on_disk_slow(replica, completion->sync_us, clock_now_ms());
@@ -281,7 +283,7 @@ static void on_completion(struct engine *engine, struct wal_completion *completi
  */
 static void drain_log(struct engine *engine)
 {
-    struct wal_completion completion = {0};
+    struct wal_completion completion = {};
     for (int i = 0; i < DRAIN_MAX && engine->exit_code == ENGINE_EXIT_OK; i++) {
         if (!wal_thread_receive(engine->wal_thread, &completion)) {
             return;
@@ -308,7 +310,7 @@ static void drain_snapshot_notices(struct engine *engine)
 static void drain_frames(struct engine *engine)
 {
     uint64_t now_ms = clock_now_ms();
-    struct cs_view frame = {0};
+    struct cs_view frame = {};
     size_t bytes = 0;
     for (int i = 0; i < DRAIN_MAX && bytes < DRAIN_BYTES_MAX; i++) {
         // A run that has slept must not reply to a new heartbeat: the leader would trust it again.
@@ -317,7 +319,7 @@ static void drain_frames(struct engine *engine)
         }
         bytes += frame.bytes;
         struct shared *attachment = peers_take_attachment(engine->peers);
-        bytes += attachment != NULL ? shared_view(attachment).bytes : 0;
+        bytes += attachment != nullptr ? shared_view(attachment).bytes : 0;
         peer_discovery_take_call(engine, frame, attachment, now_ms);
         shared_release(&attachment);
     }
@@ -342,7 +344,7 @@ static void reconnect_peers(struct engine *engine)
 
 static void drain_replies(struct engine *engine)
 {
-    struct cs_view frame = {0};
+    struct cs_view frame = {};
     while (peers_receive_reply(engine->peers, &frame)) {
         peer_discovery_take_reply(engine, frame, clock_now_ms());
     }
@@ -370,7 +372,7 @@ static void drain_inputs(struct engine *engine)
     }
     reconnect_peers(engine);
     drain_replies(engine);
-    if (engine->zap != NULL && poll_set_is_ready(&input->set, input->zap)) {
+    if (engine->zap != nullptr && poll_set_is_ready(&input->set, input->zap)) {
         zap_receive(engine->zap, clock_now_ms());
     }
     struct password_job job;
@@ -412,7 +414,7 @@ static void turn(struct engine *engine, uint64_t until_ms)
     }
     service_flush(service, now_ms);
     count_memory(engine);
-    if (engine->zap != NULL) {
+    if (engine->zap != nullptr) {
         zap_retry(engine->zap, now_ms);
     }
     routers_tick(engine, now_ms);
@@ -474,14 +476,15 @@ static void finish_responses(struct engine *engine)
         service_on_tick(engine->service, now_ms);
         service_flush(engine->service, now_ms);
         routers_tick(engine, now_ms);
-        (void)poll(NULL, 0, 1); // unread frames would end a wait on the poll set at once
+        (void)poll(nullptr, 0,
+                   1); // unread frames would end a wait on the poll set at once
         poll_set_wait(&engine->input.set, 0);
     } while (!advance_end(engine, &until_ms));
 }
 
 static void halt(struct engine *engine)
 {
-    struct error why = {0};
+    struct error why = {};
     uint32_t reason = replica_halt(engine->replica);
     bool is_removed = reason == PAXOS_HALT_REMOVED;
     bool has_new_index = reason == PAXOS_HALT_NEW_INDEX;
@@ -537,8 +540,8 @@ static bool advance_stop(struct engine *engine, struct stop *stop)
     bool is_over = now_ms + LEAVE_MS >= stop->began_ms + STOP_MAX_MS + disks_ms;
     const char *event = is_drained(engine) ? "drained"
                         : is_over          ? "drain_timed_out"
-                                           : NULL;
-    if (stop->end_ms == UINT64_MAX && event != NULL) {
+                                           : nullptr;
+    if (stop->end_ms == UINT64_MAX && event != nullptr) {
         log_line(LOG_LEVEL_INFO, "event=%s", event);
         stop->end_ms = now_ms + LEAVE_MS;
     }
@@ -556,7 +559,7 @@ static void fill_poll_set(struct engine *engine)
     input->passwords =
         poll_set_add_descriptor(&input->set, passwords_descriptor(engine->passwords));
     routers_add_to_poll_set(engine);
-    if (engine->zap != NULL) {
+    if (engine->zap != nullptr) {
         input->zap = poll_set_add_socket(&input->set, zap_socket(engine->zap));
     }
     input->frames = poll_set_add_socket(&input->set, peers_socket(engine->peers));

@@ -32,29 +32,29 @@ bool etcd_port_start(struct etcd_port *port,
     fronts->etcd_context = port->gateway;
     fronts->take_h2 = grpc_take;
     fronts->h2_context = port->grpc;
-    return port->grpc != NULL;
+    return port->grpc != nullptr;
 }
 
 void etcd_port_drain(const struct etcd_port *port)
 {
-    if (port->grpc != NULL) {
+    if (port->grpc != nullptr) {
         grpc_drain(port->grpc);
         for (int ms = 0; ms < DRAIN_MS && descriptors_used(DESCRIPTORS_GRPC) > 0; ms++) {
-            (void)poll(NULL, 0, 1);
+            (void)poll(nullptr, 0, 1);
         }
     }
 }
 
 void etcd_port_stop(const struct etcd_port *port)
 {
-    if (port->grpc != NULL) {
+    if (port->grpc != nullptr) {
         grpc_stop(port->grpc);
     }
 }
 
 void etcd_port_fini(struct etcd_port *port)
 {
-    if (port->grpc != NULL) {
+    if (port->grpc != nullptr) {
         grpc_destroy(&port->grpc);
         gateway_destroy(&port->gateway);
         etcd_destroy(&port->etcd);

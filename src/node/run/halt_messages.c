@@ -107,7 +107,7 @@ void halt_message_stale_start(const struct engine *engine)
     const char *why = recovery->staleness != WAL_STALE_NONE
                           ? recovery->message
                           : "this data directory may be out of date";
-    struct error peers = {0};
+    struct error peers = {};
     const struct member_layout *layout = &engine->membership.layout;
     uint32_t own = 1u << layout->address_book.own_index;
     member_index_add_names(&layout->address_book, layout->members & ~own, &peers);
@@ -264,7 +264,7 @@ static void fill_in(const struct engine *engine, const char *text, struct error 
     uint32_t member = replica_halt_peer(engine->replica);
     const char *peer =
         member < NO_MEMBER ? replica_member_info(engine->replica, member)->name : "";
-    struct error texts[3] = {0};
+    struct error texts[3] = {};
     cs_slot first = 0;
     cs_slot last = 0;
     replica_lost_slots(engine->replica, &first, &last);
@@ -283,7 +283,7 @@ static void fill_in(const struct engine *engine, const char *text, struct error 
         {"data", settings->as_etcd.directory},
         {"flag",
          settings->node_count == 1 ? "--join=URL of a member" : "JOIN=true (or --join)"},
-        {0},
+        {},
     };
     start_format(text, words, out);
 }
@@ -296,8 +296,8 @@ void halt_message_halt(const struct engine *engine, struct error *out)
     } else if (halt == PAXOS_HALT_CLONE && engine->membership.layout.home.has_moved) {
         halt_message_clone(engine, out);
     } else {
-        CHECK(halt < sizeof HALTS / sizeof *HALTS && HALTS[halt] != NULL);
-        bool is_etcd = engine->settings->as_etcd.is_on && HALTS_AS_ETCD[halt] != NULL;
+        CHECK(halt < sizeof HALTS / sizeof *HALTS && HALTS[halt] != nullptr);
+        bool is_etcd = engine->settings->as_etcd.is_on && HALTS_AS_ETCD[halt] != nullptr;
         fill_in(engine, is_etcd ? HALTS_AS_ETCD[halt] : HALTS[halt], out);
     }
 }

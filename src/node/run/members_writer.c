@@ -9,7 +9,7 @@ void members_writer_load(struct members_writer *writer,
                          const struct files *files,
                          struct address_book *out_address_book)
 {
-    struct cs_buffer content = {0};
+    struct cs_buffer content = {};
     writer->files = files;
     bool is_present = members_file_read(files, &content);
     if (is_present && address_book_unpack(view_of_buffer(&content), out_address_book)) {
@@ -30,7 +30,7 @@ void members_writer_load(struct members_writer *writer,
 int members_writer_write(const struct files *files,
                          const struct address_book *address_book)
 {
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     address_book_pack(&packed, address_book);
     int error = members_file_write(files, view_of_buffer(&packed));
     buffer_fini(&packed);
@@ -40,7 +40,7 @@ int members_writer_write(const struct files *files,
 void members_writer_put(struct members_writer *writer,
                         const struct address_book *address_book)
 {
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     address_book_pack(&packed, address_book);
     writer->is_dirty |=
         view_compare(view_of_buffer(&packed), view_of_buffer(&writer->newest)) != 0;
@@ -91,7 +91,7 @@ void members_writer_fini(struct members_writer *writer)
 /* Reads the file `members` for a caller that needs no background writer. */
 void members_writer_read(const struct files *files, struct address_book *out_address_book)
 {
-    struct members_writer writer = {0};
+    struct members_writer writer = {};
     members_writer_load(&writer, files, out_address_book);
     members_writer_fini(&writer);
 }

@@ -32,7 +32,7 @@ log_survivor(struct operator_log *logged, const struct replica *replica, uint64_
         return;
     }
     logged->survivor_since_ms = since_ms;
-    struct error value = {0};
+    struct error value = {};
     if (advice_add_recovery(replica, &value)) {
         log_line(LOG_LEVEL_INFO, "event=survivor meaning=\"a recovery is %s\"",
                  value.text);
@@ -47,7 +47,7 @@ log_quorum(struct operator_log *logged, const struct replica *replica, uint64_t 
         return;
     }
     if (is_lost) {
-        struct error names = {0};
+        struct error names = {};
         const struct paxos_view *view = replica_view(replica);
         list_names(replica, view->voters & view->peers & ~view->heard_mask, &names);
         log_line(LOG_LEVEL_WARN, "event=quorum_lost unheard=%s", names.text);

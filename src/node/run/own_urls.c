@@ -19,7 +19,7 @@ struct own_urls own_urls_of(const struct settings *settings)
     const struct settings_node *own = &settings->own_written;
     // While `insecure` is set, the clients that do not use TLS yet must keep working.
     bool is_secure = settings_security(settings) == SETTINGS_SECURE;
-    struct own_urls urls = {0};
+    struct own_urls urls = {};
     char on_info[SETTINGS_TEXT_BYTES];
     members_etcd_url(own, is_secure ? "https://" : "http://", urls.inner_etcd);
     split(own->etcd_advertise, urls.inner_etcd, urls.etcd);

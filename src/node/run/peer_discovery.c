@@ -53,12 +53,12 @@ void peer_discovery_take_reply(struct engine *engine,
         peers_note_responder(engine->peers, "of another realm");
         return;
     }
-    replica_on_frame(engine->replica, frame, NULL, now_ms);
+    replica_on_frame(engine->replica, frame, nullptr, now_ms);
     enum kinship kinship = replica_last_sender(engine->replica).kinship;
     if (kinship != KIN_UNKNOWN) {
         peers_note_responder(engine->peers, kinship == KIN_FOREIGN ? "of another cluster"
                                             : kinship == KIN_CLONE ? "a clone"
-                                                                   : NULL);
+                                                                   : nullptr);
     }
 }
 
@@ -121,7 +121,7 @@ static void take_listing(struct engine *engine, const struct inquiry *inquiry)
 static void begin_round(struct engine *engine)
 {
     struct peer_discovery *discovery = &engine->discovery;
-    if (discovery->task == NULL) {
+    if (discovery->task == nullptr) {
         discovery->task = task_new(inquire, sizeof(struct inquiry));
     }
     struct inquiry *inquiry = task_data(discovery->task);

@@ -21,7 +21,7 @@ peering_open(struct engine *engine, void *zmq_context, struct error *out_error)
     struct peers_settings peers_settings = {
         .name = own->name,
         .bind_endpoint = own->peer,
-        .as_etcd = settings->as_etcd.is_on ? &settings->as_etcd : NULL,
+        .as_etcd = settings->as_etcd.is_on ? &settings->as_etcd : nullptr,
         .advertised_endpoint = own->peer_advertise,
         .is_port_optional = engine_count_members(engine) == 1 && !settings->as_etcd.is_on,
         .frame_bytes_max = LIMIT_FRAME_BYTES,
@@ -38,7 +38,7 @@ peering_open(struct engine *engine, void *zmq_context, struct error *out_error)
         }
     }
     engine->peers = peers_open(zmq_context, &peers_settings, out_error);
-    if (engine->peers == NULL) {
+    if (engine->peers == nullptr) {
         return ENGINE_EXIT_PORT_BUSY;
     }
     return ENGINE_EXIT_OK;

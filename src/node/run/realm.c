@@ -21,8 +21,8 @@ void realm_fini(struct realm *realm)
 
 void realm_set_token(struct realm *realm, const char *token)
 {
-    const char *text = token != NULL && token[0] != '\0' ? token : "etcd-cluster";
-    realm->token = token != NULL ? digest_64(text, strlen(text), 0) | 1 : 0;
+    const char *text = token != nullptr && token[0] != '\0' ? token : "etcd-cluster";
+    realm->token = token != nullptr ? digest_64(text, strlen(text), 0) | 1 : 0;
 }
 
 static void add_label(struct cs_buffer *frame, uint64_t digest, uint64_t mark)
@@ -94,7 +94,7 @@ bool realm_admit(struct realm *realm, struct cs_view *frame, uint64_t now_ms)
     bool is_new = now_ms >= realm->warn_until_ms;
     realm->warn_until_ms = now_ms + REALM_WARNING_MS;
     if (is_new) {
-        struct error why = {0};
+        struct error why = {};
         realm_explain(realm, now_ms, &why);
         log_line(LOG_LEVEL_WARN, "event=realm_differs");
         log_text(LOG_LEVEL_WARN, "%s", why.text);

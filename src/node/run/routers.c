@@ -50,7 +50,7 @@ static bool open_router(struct engine *engine,
     struct router *router =
         router_open(zmq_context, &own, out_error->text, sizeof out_error->text);
     engine->routers[own.number] = router;
-    return router != NULL;
+    return router != nullptr;
 }
 
 enum engine_exit
@@ -68,7 +68,7 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
                                      .curve = {.zap = engine->zap,
                                                .port = CURVE_PORT_CLIENT_SECURE,
                                                .handler = handler_of(engine)}};
-    if (settings->keyring != NULL) {
+    if (settings->keyring != nullptr) {
         const struct curve_pair pair =
             secret_port_pair(&engine->security.secrets.lines[0]);
         memcpy(secure.curve.secret_key, pair.secret_key, CURVE_KEY_BYTES);
@@ -76,7 +76,7 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
         secure.endpoint = ""; // without a secret, it could only be plain
     }
     if (transport_is_https(settings) && own->client[0] != '\0') {
-        CHECK(settings->keyring != NULL);
+        CHECK(settings->keyring != nullptr);
         clients.curve = secure.curve;
         clients.curve.port = CURVE_PORT_CLIENT;
     }
@@ -90,7 +90,7 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
 
 void routers_leave(struct engine *engine)
 {
-    if (engine->routers[ENGINE_ROUTER_HTTP] != NULL) { // its last bundle
+    if (engine->routers[ENGINE_ROUTER_HTTP] != nullptr) { // its last bundle
         router_tick(engine->routers[ENGINE_ROUTER_HTTP], 0);
     }
     router_close(&engine->routers[ENGINE_ROUTER_CLIENTS]);
@@ -106,7 +106,7 @@ void routers_close(struct engine *engine)
 
 static bool has_monitor(const struct engine *engine, uint32_t number)
 {
-    return engine->routers[number] != NULL && number != ENGINE_ROUTER_HTTP;
+    return engine->routers[number] != nullptr && number != ENGINE_ROUTER_HTTP;
 }
 
 void routers_add_to_poll_set(struct engine *engine)
@@ -114,7 +114,7 @@ void routers_add_to_poll_set(struct engine *engine)
     struct engine_input *input = &engine->input;
     for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
         struct router *router = engine->routers[i];
-        if (router != NULL) {
+        if (router != nullptr) {
             input->routers[i] = poll_set_add_socket(&input->set, router_socket(router));
         }
         if (has_monitor(engine, i)) {
@@ -127,7 +127,7 @@ void routers_add_to_poll_set(struct engine *engine)
 bool routers_have_remainders(const struct engine *engine)
 {
     for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        if (engine->routers[i] != NULL && router_has_remainders(engine->routers[i])) {
+        if (engine->routers[i] != nullptr && router_has_remainders(engine->routers[i])) {
             return true;
         }
     }
@@ -139,7 +139,7 @@ uint64_t routers_next_turn_ms(const struct engine *engine)
     uint64_t next_ms = routers_have_remainders(engine) ? 0 : UINT64_MAX;
     for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
         const struct router *router = engine->routers[i];
-        if (router != NULL && router_next_tick_ms(router) < next_ms) {
+        if (router != nullptr && router_next_tick_ms(router) < next_ms) {
             next_ms = router_next_tick_ms(router);
         }
     }
@@ -173,7 +173,7 @@ void routers_receive(struct engine *engine)
     const struct engine_input *input = &engine->input;
     const struct router_handler handler = handler_of(engine);
     for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        if (engine->routers[i] == NULL) {
+        if (engine->routers[i] == nullptr) {
             continue;
         }
         router_resume(engine->routers[i], &handler);
@@ -186,7 +186,7 @@ void routers_receive(struct engine *engine)
 void routers_tick(struct engine *engine, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        if (engine->routers[i] != NULL) {
+        if (engine->routers[i] != nullptr) {
             router_tick(engine->routers[i], now_ms);
         }
     }
@@ -195,7 +195,7 @@ void routers_tick(struct engine *engine, uint64_t now_ms)
 void routers_note_revocation(struct engine *engine)
 {
     for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        if (engine->routers[i] != NULL) {
+        if (engine->routers[i] != nullptr) {
             router_note_revocation(engine->routers[i]);
         }
     }
@@ -205,7 +205,7 @@ void routers_follow_secret(struct engine *engine, uint64_t now_ms)
 {
     const struct curve_pair pair = secret_port_pair(&engine->security.secrets.lines[0]);
     for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        if (engine->routers[i] != NULL) {
+        if (engine->routers[i] != nullptr) {
             router_change_key(engine->routers[i], pair.secret_key, now_ms);
         }
     }

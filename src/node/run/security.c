@@ -11,7 +11,7 @@ static_assert((int)SECRET_FINGERPRINT_BYTES <= (int)NODE_STATS_FINGERPRINT_BYTES
 
 static void set_roots(struct service *service, const struct secrets *secrets)
 {
-    struct token_digests roots[SECRETS_MAX] = {0};
+    struct token_digests roots[SECRETS_MAX] = {};
     for (uint32_t i = 0; i < secrets->count; i++) {
         const struct token token = secret_root_token(&secrets->lines[i]);
         roots[i] = token_digests_of(&token);
@@ -23,7 +23,7 @@ void security_update(struct engine *engine)
 {
     struct security *security = &engine->security;
     struct keyring *keyring = engine->settings->keyring;
-    if (keyring == NULL ||
+    if (keyring == nullptr ||
         !keyring_refresh(keyring, &security->generation, &security->secrets)) {
         return;
     }
@@ -39,7 +39,7 @@ void security_describe(void *engine, struct security_stats *out)
     for (uint32_t i = 0; i < secrets->count; i++) {
         secret_fingerprint(&secrets->lines[i], out->fingerprints[i]);
     }
-    if (own->settings->keyring != NULL) {
+    if (own->settings->keyring != nullptr) {
         keyring_explain(own->settings->keyring,
                         &out->warnings[NODE_STATS_WARNING_SECRET]);
     }
@@ -53,7 +53,7 @@ void security_describe(void *engine, struct security_stats *out)
     out->client_handshakes_refused = refusals_count_all(CURVE_PORT_CLIENT) +
                                      refusals_count_all(CURVE_PORT_CLIENT_SECURE);
     out->peer_handshakes_refused = refusals_count_all(CURVE_PORT_PEER);
-    if (own->peers != NULL) {
+    if (own->peers != nullptr) {
         (void)peers_explain(own->peers, &out->warnings[NODE_STATS_WARNING_PEERS]);
     }
 }

@@ -20,7 +20,7 @@ struct step_trace *step_trace_open(const char *path, uint64_t limit_bytes)
 {
     int file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (file < 0) {
-        return NULL;
+        return nullptr;
     }
     struct step_trace *trace = alloc_zeroed(1, sizeof *trace);
     trace->file = file;
@@ -31,13 +31,13 @@ struct step_trace *step_trace_open(const char *path, uint64_t limit_bytes)
 void step_trace_close(struct step_trace **trace_slot)
 {
     struct step_trace *trace = *trace_slot;
-    if (trace == NULL) {
+    if (trace == nullptr) {
         return;
     }
     (void)close(trace->file); // a debugging trace need not be durable
     buffer_fini(&trace->record);
     free(trace);
-    *trace_slot = NULL;
+    *trace_slot = nullptr;
 }
 
 static void put(struct step_trace *trace, const void *data, size_t bytes)
@@ -144,7 +144,7 @@ static void put_messages(struct step_trace *trace,
                          const struct paxos_effects *effects)
 {
     const struct paxos_message *message = event->message;
-    if (message != NULL) {
+    if (message != nullptr) {
         put(trace, message, sizeof *message);
         put(trace, message->entries, message->entry_count * sizeof *message->entries);
     }
@@ -165,8 +165,8 @@ void step_trace_add(struct step_trace *trace,
     }
     const struct paxos_message *message = event->message;
     const struct step_trace_counts counts = {
-        .has_message = message != NULL,
-        .message_entries = message != NULL ? message->entry_count : 0,
+        .has_message = message != nullptr,
+        .message_entries = message != nullptr ? message->entry_count : 0,
         .now = effects->now_count,
         .after_sync = effects->after_sync_count,
         .traces = effects->trace_count,

@@ -25,12 +25,12 @@ static void log_warning(const struct service *service,
                         const char *name,
                         const char *text)
 {
-    struct error quoted = {0};
+    struct error quoted = {};
     (void)error_set(&quoted, "%s", text);
-    struct cs_buffer caller = {0};
+    struct cs_buffer caller = {};
     service_blame(service, name, &caller);
     buffer_append(&caller, "", 1);
-    for (char *quote = quoted.text; (quote = strchr(quote, '"')) != NULL;) {
+    for (char *quote = quoted.text; (quote = strchr(quote, '"')) != nullptr;) {
         *quote = '\'';
     }
     bool returns_wrong_data = strcmp(name, "states_differ") == 0;
@@ -66,7 +66,7 @@ void warning_log_update(struct warning_log *logged,
         return;
     }
     logged->next_ms = now_ms + EVERY_MS;
-    struct cs_buffer list = {0};
+    struct cs_buffer list = {};
     service_collect_warnings(service, &list);
     struct cs_view rest = view_of_buffer(&list);
     for (const char *name, *text; warning_kinds_next(&rest, &name, &text);) {

@@ -47,8 +47,8 @@ static void start_write(struct engine *engine, struct audit_mark mark)
 
 static struct audit_mark read_mark(const struct engine *engine)
 {
-    struct cs_buffer content = {0};
-    struct audit_mark mark = {0};
+    struct cs_buffer content = {};
+    struct audit_mark mark = {};
     int error = small_file_read(&engine->files, AUDIT_NAME, FILES_ALIGN_BYTES, &content);
     if (error == ENOENT) {
         mark.written_slot = engine->recovery.core.decided;
@@ -156,7 +156,7 @@ void audit_file_describe(const struct engine *engine, struct security_stats *out
 void audit_file_note_gap(const struct engine *engine)
 {
     const struct kv *kv = replica_state(engine->replica);
-    if (!engine->settings->audits_writes && engine->settings->keyring == NULL &&
+    if (!engine->settings->audits_writes && engine->settings->keyring == nullptr &&
         !kv_auth_is_enabled(kv)) {
         return;
     }

@@ -29,9 +29,10 @@ store(int directory, const char *name, const X509 *certificate, const EVP_PKEY *
     }
     owner_pass_on(directory, handle);
     BIO *file = BIO_new_fd(handle, BIO_CLOSE);
-    int result = certificate != NULL
-                     ? PEM_write_bio_X509(file, certificate)
-                     : PEM_write_bio_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL);
+    int result =
+        certificate != nullptr
+            ? PEM_write_bio_X509(file, certificate)
+            : PEM_write_bio_PrivateKey(file, key, nullptr, nullptr, 0, nullptr, nullptr);
     bool is_stored = result == 1 && fsync(handle) == 0 &&
                      renameat(directory, "new", directory, name) == 0 &&
                      fsync(directory) == 0;
@@ -53,14 +54,14 @@ bool auto_tls_prepare(const struct settings *settings, struct error *out_error)
     (void)snprintf(path, sizeof path, "%s/fixtures/client", etcd->directory);
     owner_make_directory(etcd->directory, parent);
     owner_make_directory(parent, path);
-    EVP_PKEY *key = NULL;
+    EVP_PKEY *key = nullptr;
     X509 *certificate = authority_self_sign(
         settings->nodes[settings->node_index].name, settings->own_hosts, clock_wall_s(),
         (int)etcd->tls.self_signed_years * YEAR_DAYS, &key);
     (void)unlink(settings->tls_certificate); // a crash must not leave it with the new key
     int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool is_stored = directory >= 0 && store(directory, "key.pem", NULL, key) &&
-                     store(directory, "cert.pem", certificate, NULL);
+    bool is_stored = directory >= 0 && store(directory, "key.pem", nullptr, key) &&
+                     store(directory, "cert.pem", certificate, nullptr);
     if (is_stored) {
         log_line(LOG_LEVEL_INFO, "event=tls_self_signed file=%s",
                  settings->tls_certificate);

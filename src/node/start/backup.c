@@ -53,7 +53,7 @@ bool backup_check_wrapping(const char *path, struct error *out_error)
         {0, "BZh", "compressed with bzip2", "bunzip2"},
         {257, "ustar", "a tar archive", "tar"},
     };
-    uint8_t head[512] = {0};
+    uint8_t head[512] = {};
     int descriptor = open_file(path);
     if (descriptor < 0) {
         return true; // the reader reports that
@@ -139,7 +139,7 @@ static int close_etcd(const char *path,
     if (bolt->has_failed) {
         const char *suffix = strrchr(path, '.');
         (void)error_set(out_error, "%s %s", path, bolt->why.text);
-        if (suffix != NULL && strcmp(suffix, ".part") == 0) {
+        if (suffix != nullptr && strcmp(suffix, ".part") == 0) {
             error_add(out_error, ". etcdctl leaves a .part file when a download fails: "
                                  "save the snapshot again");
         }
@@ -169,7 +169,7 @@ read_native(const struct backup_source *source, struct bolt *bolt, struct backup
     struct survey *survey = backup->survey;
     const struct kv *kv = backup->kv =
         native_bucket_load(bolt, source->progress, &backup->head);
-    if (kv == NULL) {
+    if (kv == nullptr) {
         return;
     }
     survey->is_native = true;
@@ -181,12 +181,12 @@ read_native(const struct backup_source *source, struct bolt *bolt, struct backup
     for (uint64_t id = 0; (id = kv_lease_after(kv, 0, id)) != 0;) {
         survey->leases++;
     }
-    const struct cs_view first = view_of(NULL, 0);
-    for (const struct account *at = kv_account_after(kv, first); at != NULL;
+    const struct cs_view first = view_of(nullptr, 0);
+    for (const struct account *at = kv_account_after(kv, first); at != nullptr;
          at = kv_account_after(kv, at->name)) {
         survey_add_name(&survey->users, at->name);
     }
-    for (const struct role *at = kv_role_after(kv, first); at != NULL;
+    for (const struct role *at = kv_role_after(kv, first); at != nullptr;
          at = kv_role_after(kv, at->name)) {
         survey_add_name(&survey->roles, at->name);
     }
@@ -226,7 +226,7 @@ static int read_own(const struct backup_source *source,
 {
     struct snapshot_file file;
     struct snapshot_reader reader;
-    *out_backup = (struct backup){0};
+    *out_backup = (struct backup){};
     snapshot_file_init(&file, source->path);
     snapshot_file_show(&file, source->progress, "reading keys");
     if (snapshot_file_open(&file, &reader, KV_RECORD_NEWEST) == WAL_OK) {
@@ -236,7 +236,7 @@ static int read_own(const struct backup_source *source,
     }
     out_backup->head = reader.head;
     snapshot_reader_close(&reader);
-    return out_backup->kv != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_DAMAGED;
+    return out_backup->kv != nullptr ? ENGINE_EXIT_OK : ENGINE_EXIT_DAMAGED;
 }
 
 int backup_read(const struct backup_source *source,
@@ -251,5 +251,5 @@ void backup_fini(struct backup *backup)
 {
     kv_destroy(&backup->kv);
     free(backup->survey);
-    backup->survey = NULL;
+    backup->survey = nullptr;
 }

@@ -55,7 +55,7 @@ static enum engine_exit exit_code_of(enum wal_status status)
 /* Only the nodes of `consens dev` have fault switches. */
 static bool is_sparse(const struct settings *settings)
 {
-    return settings->log_durability == SETTINGS_NONE && settings->faults != NULL;
+    return settings->log_durability == SETTINGS_NONE && settings->faults != nullptr;
 }
 
 enum engine_exit boot_open_directory(struct engine *engine, struct error *out_error)
@@ -71,7 +71,7 @@ enum engine_exit boot_open_directory(struct engine *engine, struct error *out_er
     }
     engine->has_files = true;
     if (is_sparse(settings)) {
-        engine->files.reserve = NULL;
+        engine->files.reserve = nullptr;
     } else {
         files_add_ballast(&engine->files);
     }
@@ -286,7 +286,7 @@ static enum engine_exit load_snapshot(struct engine *engine,
     }
     uint64_t started_ms = clock_now_ms();
     *out_kv = state_file_load(&engine->files, &engine->recovery, out_file);
-    if (*out_kv == NULL) {
+    if (*out_kv == nullptr) {
         return handle_lost_snapshot(engine, out_file, out_error);
     }
     log_line(LOG_LEVEL_INFO,
@@ -376,7 +376,7 @@ static void create_replica(struct engine *engine)
         .quota_bytes = engine->settings->as_etcd.quota_bytes,
         .state_bytes_max = engine->settings->limit_memory_bytes,
         .rank = takeover_is_pending(engine->settings) ? &engine->settings->takeover->rank
-                                                      : NULL,
+                                                      : nullptr,
         .takeover_advice = engine->starting->warnings[WARNING_OF_TAKEOVER].text,
         .expects_returning = engine->settings->is_rejoin,
         .rejoin.is_replaced = starting_has(engine->starting, DISK_REPLACED),
@@ -420,8 +420,8 @@ static void create_service(struct engine *engine, const char *version)
         .durability = engine->settings->log_durability,
         .log_io = is_direct ? SERVICE_IO_DIRECT : SERVICE_IO_BUFFERED,
         .disk_warning = files_warning(&engine->files),
-        .glossary = engine->settings->as_etcd.is_on ? AS_ETCD_GLOSSARY : NULL,
-        .port_warning = has_port_warning ? engine->port_warning.text : NULL,
+        .glossary = engine->settings->as_etcd.is_on ? AS_ETCD_GLOSSARY : nullptr,
+        .port_warning = has_port_warning ? engine->port_warning.text : nullptr,
         .traffic = &engine->traffic,
         .progress = engine->progress,
         .security = SECURITY[settings_security(engine->settings)],
@@ -434,7 +434,7 @@ static void create_service(struct engine *engine, const char *version)
         .etcd_url = engine->urls.etcd,
         .inner_etcd_url = engine->urls.inner_etcd,
         .inner_client = engine->urls.inner_client,
-        .peer_urls = etcd->is_on ? etcd->peer_urls : NULL,
+        .peer_urls = etcd->is_on ? etcd->peer_urls : nullptr,
         .client_urls = etcd->client_urls,
         .initial_cluster = etcd->initial_cluster,
         .progress_interval_ms = (uint32_t)engine->settings->progress_interval_ms,
@@ -447,13 +447,13 @@ static void create_service(struct engine *engine, const char *version)
 enum engine_exit
 boot_replay(struct engine *engine, const char *version, struct error *out_error)
 {
-    struct kv *kv = NULL;
-    struct state_file file = {0};
+    struct kv *kv = nullptr;
+    struct state_file file = {};
     enum engine_exit code = load_snapshot(engine, &kv, &file, out_error);
     create_replica(engine);
     create_service(engine, version);
     security_update(engine);
-    if (kv != NULL) {
+    if (kv != nullptr) {
         replica_load(engine->replica, &kv);
         replica_note_snapshot(engine->replica, file.head.file_bytes, file.repaired_count);
     }
@@ -465,7 +465,7 @@ boot_replay(struct engine *engine, const char *version, struct error *out_error)
     }
     cs_slot length = engine->recovery.core.length;
     cs_slot slot = engine->recovery.base.slot + 1;
-    struct wal_slice slice = {0};
+    struct wal_slice slice = {};
     atomic_store(&engine->progress->slots, length);
     while (code == ENGINE_EXIT_OK && slot <= length) {
         code = replay_some(engine, &slice, &slot, out_error);
@@ -482,10 +482,10 @@ enum engine_exit
 boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
 {
     enum engine_exit code = ENGINE_EXIT_OK;
-    if (engine->settings->keyring != NULL ||
+    if (engine->settings->keyring != nullptr ||
         engine->settings->as_etcd.is_peer_anonymous) {
         engine->zap = zap_open(zmq_context, out_error);
-        code = engine->zap != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_OS_ERROR;
+        code = engine->zap != nullptr ? ENGINE_EXIT_OK : ENGINE_EXIT_OS_ERROR;
     }
     if (code == ENGINE_EXIT_OK) {
         code = peering_open(engine, zmq_context, out_error);
@@ -500,7 +500,7 @@ boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
     engine->wal_thread =
         wal_thread_start(&engine->wal, &engine->files, &engine->wal_settings,
                          engine->settings->log_interval_ms);
-    if (engine->wal_thread == NULL || engine->snapshot_thread == NULL) {
+    if (engine->wal_thread == nullptr || engine->snapshot_thread == nullptr) {
         (void)error_set(
             out_error,
             "cannot start the log and snapshot threads: out of sockets, threads or "

@@ -29,7 +29,7 @@ static void warn_default_directory(const struct settings *settings)
         "event=data_in_working_directory directory=%s/%s meaning=\"a service that runs "
         "in another working directory, or with --data, will not find this new data "
         "directory. For a service, set server/data to an absolute path\"",
-        getcwd(here, sizeof here) != NULL ? here : ".",
+        getcwd(here, sizeof here) != nullptr ? here : ".",
         settings->data_directory + strlen("./"));
 }
 
@@ -148,7 +148,7 @@ enum engine_exit directory_replace(const struct files *files,
                                    struct datadir_change *change,
                                    struct error *out_error)
 {
-    struct error why = {0};
+    struct error why = {};
     return datadir_replace(files, change, &why) ? ENGINE_EXIT_OK
                                                 : fail(path, why.text, out_error);
 }

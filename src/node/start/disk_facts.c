@@ -33,7 +33,7 @@ has_note(const struct files *files, const char *name, struct error *out, int *er
  */
 static void take_usage(bool *facts, const struct files *files)
 {
-    struct wal_recovery log = {0};
+    struct wal_recovery log = {};
     if (!facts[DISK_NODE] || !(facts[SET_ETCD] || facts[DISK_ORDERED])) {
         return;
     }
@@ -52,7 +52,7 @@ static bool take_successor(struct disk_facts *found, const char *note)
 {
     const struct id_text own = field_format_id(found->stored_id);
     const char *space = strchr(note, ' ');
-    (void)error_set(&found->successor, "%s", space != NULL ? space + 1 : "");
+    (void)error_set(&found->successor, "%s", space != nullptr ? space + 1 : "");
     return strncmp(note, own.text, strlen(own.text)) == 0;
 }
 
@@ -64,7 +64,7 @@ int disk_facts_take_disk(struct disk_facts *found, const struct files *files)
     bool *facts = found->peer_facts.start.facts;
     struct datadir_listing listing;
     struct superblock superblock;
-    struct error note = {0};
+    struct error note = {};
     char why[HALTED_BYTES];
     int error = datadir_list(files, &listing);
     error = error == 0 ? note_read_source(files, &found->source) : error;
@@ -101,7 +101,7 @@ int disk_facts_note(const struct disk_facts *found,
                     const struct start_plan *plan)
 {
     const struct peer_facts *peer_facts = &found->peer_facts;
-    struct error note = {0};
+    struct error note = {};
     if (plan->action == DO_YIELD) {
         (void)error_set(&note, "%s %s", field_format_id(peer_facts->cluster_id).text,
                         field_format_id(peer_facts->other).text);
@@ -162,7 +162,7 @@ void disk_facts_add_way_in(const struct settings *settings, struct error *out)
 static const char *
 format_names(const struct address_book *address_book, uint32_t members, struct error *out)
 {
-    member_index_add_names(address_book, address_book != NULL ? members : 0, out);
+    member_index_add_names(address_book, address_book != nullptr ? members : 0, out);
     return out->text;
 }
 
@@ -175,7 +175,7 @@ enum engine_exit disk_facts_explain(const struct disk_facts *found,
     const struct peer_facts *peer_facts = &found->peer_facts;
     const struct settings *settings = peer_facts->settings;
     const struct id_text other = field_format_id(peer_facts->other);
-    struct error texts[8] = {0};
+    struct error texts[8] = {};
     disk_facts_add_way_in(settings, &texts[0]);
     const struct start_word words[] = {
         {"join", texts[0].text},
@@ -200,7 +200,7 @@ enum engine_exit disk_facts_explain(const struct disk_facts *found,
         {"kept", found->kept.text},
         {"detail", found->detail.text},
         {"failure", found->failure.text},
-        {0},
+        {},
     };
     return start_explain(reason, words, out);
 }

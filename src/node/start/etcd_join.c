@@ -59,7 +59,7 @@ static void follow_own_entry(struct engine *engine, const struct member_entry *e
 {
     const struct as_etcd *etcd = &engine->settings->as_etcd;
     struct cs_view rest = entry->peer_urls;
-    struct cs_view url = {0};
+    struct cs_view url = {};
     while (entry_urls_take(&rest, &url)) {
         char endpoint[MEMBER_ADDRESS_BYTES];
         learner_admission_write_address(url, endpoint);
@@ -81,7 +81,7 @@ static void follow_own_entry(struct engine *engine, const struct member_entry *e
 static void try_listed(struct engine *engine, const char *name)
 {
     struct cs_view list = view_of_text(engine->settings->as_etcd.initial_cluster);
-    struct cs_view item = {0};
+    struct cs_view item = {};
     size_t bytes = strlen(name) + 1;
     while (!starting_has(engine->starting, PEERS_QUORUM) &&
            entry_urls_take(&list, &item)) {
@@ -130,11 +130,12 @@ void etcd_join_watch(struct engine *engine, uint64_t now_ms)
     bool is_founding =
         paxos_config_of(replica_core(engine->replica))->member_count == 0 &&
         id_is_none(engine->recovery.base.origin) && !settings->is_join;
-    realm_set_token(&engine->realm, is_founding ? settings->as_etcd.cluster_token : NULL);
+    realm_set_token(&engine->realm,
+                    is_founding ? settings->as_etcd.cluster_token : nullptr);
     follow_updates(engine);
     uint32_t refusal = learner_admission_refusal(engine->replica);
     if (refusal != PAXOS_TICKET_NONE) {
-        struct error why = {0};
+        struct error why = {};
         explain_refusal(engine, refusal, &why);
         log_line(LOG_LEVEL_ERROR, "event=join_failed");
         log_message("%s", why.text);

@@ -20,7 +20,7 @@ static bool copy_text(const json_t *value, char other, char *out, size_t out_byt
     memset(out, 0, out_bytes);
     for (size_t i = 0; i < text.bytes && i + 1 < out_bytes; i++) {
         uint8_t byte = text.data[i];
-        bool is_plain = byte > ' ' && byte < 0x7f && strchr("\"'\\", byte) == NULL;
+        bool is_plain = byte > ' ' && byte < 0x7f && strchr("\"'\\", byte) == nullptr;
         out[i] = is_plain ? (char)byte : other;
     }
     return in_json_is_text(value);
@@ -51,12 +51,12 @@ static bool read_member(json_t *member, size_t index, struct address_book *addre
 static struct paxos_id read_id(const json_t *text)
 {
     char digits[2 * ID_BYTES + 1];
-    uint64_t halves[2] = {0};
+    uint64_t halves[2] = {};
     (void)copy_text(text, '?', digits, sizeof digits);
     for (size_t i = 0; i < 2 * (size_t)ID_BYTES; i++) {
         int value = hex_digit_value((uint8_t)digits[i]);
         if (value < 0) {
-            return (struct paxos_id){0};
+            return (struct paxos_id){};
         }
         halves[i / ID_BYTES] = halves[i / ID_BYTES] << 4 | (uint64_t)value;
     }
@@ -119,8 +119,8 @@ static void read_login(char out_login[FETCH_LOGIN_BYTES])
 {
     const char *user = getenv("CONSENS_USER");         // NOLINT(concurrency-mt-unsafe)
     const char *password = getenv("CONSENS_PASSWORD"); // NOLINT(concurrency-mt-unsafe)
-    if (user != NULL && user[0] != '\0') {
-        bool is_apart = strchr(user, ':') == NULL && password != NULL;
+    if (user != nullptr && user[0] != '\0') {
+        bool is_apart = strchr(user, ':') == nullptr && password != nullptr;
         (void)snprintf(out_login, FETCH_LOGIN_BYTES, "%s%s%s", user, is_apart ? ":" : "",
                        is_apart ? password : "");
     }
@@ -138,7 +138,7 @@ void join_round_init(struct join_round *round, const struct settings *settings)
     (void)snprintf(round->url_text, sizeof round->url_text, "%s", url);
     memcpy(round->realm, settings->realm, sizeof round->realm);
     read_login(round->login);
-    if (settings->keyring != NULL) {
+    if (settings->keyring != nullptr) {
         (void)keyring_refresh(settings->keyring, &generation, &round->secrets);
     }
 }
@@ -173,14 +173,14 @@ enum fetch_outcome join_round_ask(struct join_round *round,
                                   struct join_listing *out,
                                   struct error *out_error)
 {
-    struct fetch_response response = {0};
+    struct fetch_response response = {};
     struct fetch_request request = {
         .address = {.ip = round->asked, .port = round->url.port},
         .url = round->url_text,
         .path = "/-/members",
         .patience_ms = FETCH_PATIENCE_MS,
         .is_https = round->is_https,
-        .login = round->login[0] != '\0' ? round->login : NULL};
+        .login = round->login[0] != '\0' ? round->login : nullptr};
     enum fetch_outcome outcome =
         request.is_https ? FETCH_REFUSED : fetch_get(&request, &response, out_error);
     // During a rotation the server may use any of the secrets.
@@ -236,8 +236,8 @@ enum fetch_outcome join_ask(const struct settings *settings,
     enum fetch_outcome best_outcome = FETCH_DOWN;
     join_round_init(&round, settings);
     while (best != WANTED && join_round_advance(&round, out_error)) {
-        struct join_listing listing = {0};
-        struct error why = {0};
+        struct join_listing listing = {};
+        struct error why = {};
         enum fetch_outcome outcome = join_round_ask(&round, &listing, &why);
         enum merit merit = judge(outcome, &listing, wanted);
         if (merit > best) {

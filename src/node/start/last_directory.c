@@ -32,11 +32,11 @@ static bool read_note(const struct settings *settings, struct note *out)
 {
     char texts[2][ENVIRONMENT_TEXT_BYTES];
     const char *state = environment_read("XDG_STATE_HOME", texts[0]);
-    const bool has_state = state != NULL && state[0] == '/';
+    const bool has_state = state != nullptr && state[0] == '/';
     const char *base = has_state ? state : environment_read("HOME", texts[1]);
     *out = (struct note){};
     if (!settings->checks_every_host || settings->as_etcd.is_on ||
-        settings->faults != NULL || base == NULL || base[0] != '/' ||
+        settings->faults != nullptr || base == nullptr || base[0] != '/' ||
         !join(base,
               has_state ? "/consens/last-directory/"
                         : "/.local/state/consens/last-directory/",
@@ -45,7 +45,7 @@ static bool read_note(const struct settings *settings, struct note *out)
     }
     out->home_bytes = has_state ? 0 : strlen(base);
     FILE *file = fopen(out->path.text, "re");
-    if (file != NULL) {
+    if (file != nullptr) {
         const size_t bytes = fread(out->last.text, 1, sizeof out->last.text, file);
         out->last.text[bytes > 0 ? bytes - 1 : 0] = '\0'; // in place of the newline
         (void)fclose(file);
@@ -58,7 +58,7 @@ static bool make_parents(struct note *note)
 {
     char *text = note->path.text;
     bool is_own = false; // the last directory
-    for (char *at = strchr(text + 1, '/'); at != NULL; at = strchr(at + 1, '/')) {
+    for (char *at = strchr(text + 1, '/'); at != nullptr; at = strchr(at + 1, '/')) {
         struct stat status;
         *at = '\0';
         if (is_own && (size_t)(at - text) > note->home_bytes) {
@@ -77,7 +77,7 @@ static void write_note(struct note *note, const struct path *directory)
         return;
     }
     FILE *file = fopen(temporary.text, "we");
-    if (file == NULL) {
+    if (file == nullptr) {
         return;
     }
     const bool is_written = fprintf(file, "%s\n", directory->text) > 0;
@@ -150,7 +150,7 @@ static bool make_absolute(const char *directory, struct path *out)
     if (directory[0] == '/') {
         return join("", "", directory, out);
     }
-    return getcwd(working.text, sizeof working.text) != NULL &&
+    return getcwd(working.text, sizeof working.text) != nullptr &&
            join(working.text, "/", directory + (text_begins(directory, "./") ? 2 : 0),
                 out);
 }

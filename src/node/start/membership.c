@@ -40,11 +40,11 @@ enum engine_exit membership_ask_to_join(struct member_index_sources *sources,
     uint64_t until_ms = began_ms + JOIN_PATIENCE_MS;
     uint64_t log_at_ms = began_ms;
     struct join_listing listing;
-    struct error why = {0};
+    struct error why = {};
     for (;;) {
         bool may_open = false;
         enum fetch_outcome outcome =
-            join_ask(settings, (struct paxos_id){0}, &listing, &may_open, &why);
+            join_ask(settings, (struct paxos_id){}, &listing, &may_open, &why);
         if (outcome == FETCH_OK && id_is_none(listing.cluster_id)) {
             (void)error_set(&why, "the node there is still waiting for its cluster");
             outcome = FETCH_DOWN;
@@ -67,7 +67,7 @@ enum engine_exit membership_ask_to_join(struct member_index_sources *sources,
             log_line(LOG_LEVEL_INFO, "event=join_waits url=%s reason=\"%s\"",
                      settings->join_url, why.text);
         }
-        (void)poll(NULL, 0,
+        (void)poll(nullptr, 0,
                    now_ms < began_ms + JOIN_PATIENCE_MS ? ASK_AGAIN_MS : ASK_LATE_MS);
     }
 }
@@ -156,7 +156,7 @@ void membership_warn_of_other_list(const struct settings *settings,
     }
     if (settings->node_count > 1 &&
         (listed != layout->members || listed_count != settings->node_count)) {
-        struct error names = {0};
+        struct error names = {};
         member_index_add_names(&layout->address_book, layout->members, &names);
         log_line(LOG_LEVEL_WARN,
                  "event=members_differ meaning=\"the settings list other nodes than the "
@@ -231,7 +231,7 @@ explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *o
 /* A copy that waited beside its original would take the member's place at its next restart (G6). */
 static enum engine_exit halt_as_clone(struct engine *engine)
 {
-    struct error why = {0};
+    struct error why = {};
     halt_message_clone(engine, &why);
     log_line(LOG_LEVEL_ERROR, "event=halt reason=%s", paxos_halt_name(PAXOS_HALT_CLONE));
     log_message("%s", why.text);

@@ -24,12 +24,12 @@ static bool has(const char *directory, const char *name)
 /* Returns NULL at the end of the directory, or when the budget is used up. */
 static const char *next_match(DIR *listing, const char *pattern, uint32_t *budget)
 {
-    while (listing != NULL && *budget > 0) {
+    while (listing != nullptr && *budget > 0) {
         (*budget)--;
         // No other thread has this listing, so readdir() is safe.
         // cppcheck-suppress readdirCalled
         const struct dirent *entry = readdir(listing); // NOLINT(concurrency-mt-unsafe)
-        if (entry == NULL) {
+        if (entry == nullptr) {
             break;
         }
         if (fnmatch(pattern, entry->d_name, 0) == 0 && strcmp(entry->d_name, ".") != 0 &&
@@ -37,12 +37,12 @@ static const char *next_match(DIR *listing, const char *pattern, uint32_t *budge
             return entry->d_name;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static void close_listing(DIR *listing)
 {
-    if (listing != NULL) {
+    if (listing != nullptr) {
         (void)closedir(listing);
     }
 }
@@ -62,7 +62,7 @@ static bool has_etcd_log(const char *directory)
     bool has_log = next_match(listing,
                               "0???????????????"
                               "-0???????????????.wal",
-                              &budget) != NULL;
+                              &budget) != nullptr;
     close_listing(listing);
     return has_log;
 }
@@ -101,7 +101,7 @@ bool nearby_data_is_node(const char *directory)
 static bool has_node_files(const char *directory)
 {
     struct files files;
-    struct datadir_listing listing = {0};
+    struct datadir_listing listing = {};
     char unused[FILES_NAME_BYTES];
     if (files_inspect_directory(&files, directory, unused, sizeof unused) == 0) {
         (void)datadir_list(&files, &listing);
@@ -114,10 +114,10 @@ static bool has_node_files(const char *directory)
 /* Returns the path if `consens server` was given etcd's data, beside which it would start empty. */
 const char *nearby_data_find_etcd(const struct settings *settings)
 {
-    return settings->as_etcd.is_on                         ? NULL
+    return settings->as_etcd.is_on                         ? nullptr
            : nearby_data_is_etcd(settings->data)           ? settings->data
            : nearby_data_is_etcd(settings->data_directory) ? settings->data_directory
-                                                           : NULL;
+                                                           : nullptr;
 }
 
 /* ---- the neighbors of an empty directory ---- */

@@ -20,11 +20,11 @@ static bool load_base(const struct files *files,
                                           .time_ms = base->time_ms};
     if (base->slot == 0) {
         replay->kv = kv_new();
-        CHECK(replay->kv != NULL);
+        CHECK(replay->kv != nullptr);
         return true;
     }
     replay->kv = state_file_load(files, recovery, &file);
-    if (replay->kv == NULL) {
+    if (replay->kv == nullptr) {
         return error_set(out_error, "%s.", file.why.text);
     }
     if (origin_is_one(base->origin)) {
@@ -76,7 +76,7 @@ static void note_lost_slots(const struct wal *wal, struct offline_replay *replay
 static bool
 apply_log(struct wal *wal, struct offline_replay *replay, struct error *out_error)
 {
-    struct wal_slice slice = {0};
+    struct wal_slice slice = {};
     bool is_read = true;
     while (is_read && replay->head.slot < replay->length) {
         if (wal_read(wal, replay->head.slot + 1, replay->length, LIMIT_MESSAGE_ENTRIES,
@@ -143,9 +143,9 @@ int offline_replay_read_files(const struct files *files,
                               struct offline_replay *out_replay,
                               struct error *out_error)
 {
-    struct wal *wal = NULL;
+    struct wal *wal = nullptr;
     struct wal_recovery recovery;
-    *out_replay = (struct offline_replay){0};
+    *out_replay = (struct offline_replay){};
     enum wal_status status = datadir_open_log(&wal, files, &recovery);
     if (status != WAL_OK) {
         (void)error_set(out_error, "%s", recovery.message);
@@ -162,7 +162,7 @@ int offline_replay_read_locked(const struct files *files,
                                struct offline_replay *out_replay,
                                struct error *out_error)
 {
-    struct error why = {0};
+    struct error why = {};
     int code = offline_replay_read_files(files, out_replay, &why);
     if (code != ENGINE_EXIT_OK) {
         (void)error_set(out_error,

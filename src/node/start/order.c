@@ -101,8 +101,8 @@ void order_restore(struct engine *engine)
     const struct settings *settings = engine->settings;
     const struct beginning_order order =
         beginning_order_of(&facts_of(engine)->order, clock_wall_us());
-    struct backup backup = {0};
-    struct error why = {0};
+    struct backup backup = {};
+    struct error why = {};
     log_line(LOG_LEVEL_INFO, "event=restoring");
     bool is_read = read_upload(engine, &backup, &why);
     uint64_t revision = is_read ? kv_revision(backup.kv) : 0;
@@ -124,8 +124,8 @@ static void list_founders(const struct settings *settings,
                           bool is_secure,
                           struct bootstrap_report *out)
 {
-    struct error names = {0};
-    struct error endpoints = {0};
+    struct error names = {};
+    struct error endpoints = {};
     for (uint32_t i = 0; i < settings->node_count - settings->is_unlisted; i++) {
         char endpoint[SETTINGS_TEXT_BYTES];
         (is_secure ? members_secure_endpoint
@@ -141,8 +141,8 @@ static void list_founders(const struct settings *settings,
 static void
 list_later(const struct engine *engine, bool is_secure, struct bootstrap_report *out)
 {
-    struct error names = {0};
-    struct error endpoints = {0};
+    struct error names = {};
+    struct error endpoints = {};
     MEMBER_SET_FOREACH(member, member_set_of_members(engine->replica))
     {
         const struct member_info *info = replica_member_info(engine->replica, member);
@@ -212,7 +212,7 @@ enum cs_status order_receive(struct engine *engine,
                                         [BOOTSTRAP_RECOVER] = "recover"};
     struct peer_facts *known = facts_of(engine);
     struct bootstrap_order order;
-    struct bootstrap_report report = {0};
+    struct bootstrap_report report = {};
     uint64_t now_ms = clock_now_ms();
     if (!bootstrap_unpack_order(call->order, &order)) {
         return refuse(CS_MALFORMED, "the order is malformed; use consens bootstrap",

@@ -45,7 +45,7 @@ static bool call_round(const struct address *peers, uint32_t count)
         calls[i] = socket(peer.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         (void)connect(calls[i], (void *)&peer, bytes);
     }
-    (void)poll(NULL, 0, PROBE_ROUND_MS);
+    (void)poll(nullptr, 0, PROBE_ROUND_MS);
     for (uint32_t i = 0; i < count; i++) {
         is_accepted |=
             getpeername(calls[i], (void *)&peer, &(socklen_t){sizeof peer}) == 0;

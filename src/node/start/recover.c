@@ -124,9 +124,9 @@ int recover_read(struct recover_job *job, struct error *out_error)
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    const struct beginning_order order =
-        beginning_order_of(job->order != NULL ? job->order : &(struct bootstrap_order){0},
-                           job->chance.wall_us);
+    const struct beginning_order order = beginning_order_of(
+        job->order != nullptr ? job->order : &(struct bootstrap_order){},
+        job->chance.wall_us);
     return beginning_choose_jump(settings, &order, kv_revision(job->replay->kv),
                                  &job->jump, out_error)
                ? ENGINE_EXIT_OK

@@ -25,7 +25,7 @@ int restore_write(const struct files *files,
             "aside to replace the node's data with the backup");
         return ENGINE_EXIT_DIRECTORY;
     }
-    struct error why = {0};
+    struct error why = {};
     error = error == 0 ? note_write_source(files, source) : error;
     if (error != 0) {
         (void)error_set(&why, "%s", files_strerror(error).text);
@@ -139,7 +139,7 @@ int restore_directory(const struct settings *settings,
     }
     struct source_note source;
     struct files files;
-    struct error why = {0};
+    struct error why = {};
     int code = convert(settings, backup, order, &source, out_error);
     code =
         code == ENGINE_EXIT_OK ? (int)directory_make_parent(settings, out_error) : code;

@@ -31,7 +31,7 @@ static bool had_other_etcd_founders(const struct member_table *table)
     const uint64_t member_id = htobe64(table->entries[0].id);
     uint8_t digest[SHA_DIGEST_LENGTH];
     return cluster_id != 0 &&
-           (SHA1((const uint8_t *)&member_id, sizeof member_id, digest) == NULL ||
+           (SHA1((const uint8_t *)&member_id, sizeof member_id, digest) == nullptr ||
             memcmp(digest, &cluster_id, sizeof cluster_id) != 0);
 }
 
@@ -50,7 +50,7 @@ static bool lists_several(const struct settings *settings)
     const struct cs_view first = view_of(list, strcspn(list, "=") + 1);
     struct cs_view rest = view_of_text(list);
     for (struct cs_view item; as_etcd_take_item(&rest, &item);) {
-        if (memchr(item.data, '=', item.bytes) != NULL &&
+        if (memchr(item.data, '=', item.bytes) != nullptr &&
             !view_begins_with(item, first)) {
             return true;
         }
@@ -82,7 +82,7 @@ static void explain_split(const struct engine *engine, struct error *out)
 
 void start_warnings_prepare(struct engine *engine)
 {
-    if (nearby_data_find_etcd(engine->settings) != NULL) {
+    if (nearby_data_find_etcd(engine->settings) != nullptr) {
         struct error warning;
         atomic_store(&engine->start_warnings.is_in_etcd, true);
         explain_etcd(engine->settings, &warning);
@@ -101,7 +101,7 @@ void start_warnings_describe(const struct engine *engine, struct security_stats 
 void start_warnings_refresh(struct engine *engine)
 {
     if (atomic_load(&engine->start_warnings.is_in_etcd) &&
-        nearby_data_find_etcd(engine->settings) == NULL) {
+        nearby_data_find_etcd(engine->settings) == nullptr) {
         atomic_store(&engine->start_warnings.is_in_etcd, false);
     }
 }

@@ -45,7 +45,7 @@ static enum start_action step(struct starting *starting,
     const struct start_plan plan =
         start_step(&starting->found.peer_facts.start, phase, 0);
     if (plan.action == DO_REFUSE || plan.action == DO_YIELD) {
-        *code = disk_facts_explain(&starting->found, plan.reason, NULL, out_error);
+        *code = disk_facts_explain(&starting->found, plan.reason, nullptr, out_error);
     }
     return plan.action;
 }
@@ -68,7 +68,7 @@ static int pass_on_address_book(const struct settings *settings,
         if (member != address_book.own_index &&
             strcmp(address_book.infos[member].name, own->name) == 0) {
             // a member index that this node had earlier
-            address_book.infos[member] = (struct member_info){0};
+            address_book.infos[member] = (struct member_info){};
         }
     }
     return members_writer_write(stage, &address_book);
@@ -206,7 +206,7 @@ enum engine_exit starting_lock(struct engine *engine, struct error *out_error)
 /* A directory that cannot be recovered stays as it is. The node runs on it, if it has its name. */
 static enum engine_exit recover(struct engine *engine, struct error *out_error)
 {
-    struct offline_replay replay = {0};
+    struct offline_replay replay = {};
     struct recover_job job = {engine->settings,
                               &engine->files,
                               &replay,
@@ -251,7 +251,7 @@ static enum engine_exit set_aside(struct engine *engine, struct error *out_error
     struct datadir_change change = {.fate = FATE_RECOVERY};
     uint64_t survivor =
         member_name_digest(engine->starting->found.peer_facts.order.survivor);
-    if (member_index_find_node(settings, survivor) == NULL) {
+    if (member_index_find_node(settings, survivor) == nullptr) {
         members_writer_read(
             &engine->files,
             &engine->membership.sources.told); // the settings lack the survivor
@@ -397,7 +397,7 @@ enum engine_exit starting_choose_index(struct engine *engine, struct error *out_
         // No member of an earlier cluster knows a random port (Z17).
         facts_of(starting)[PORT_DIALED] =
             !engine->settings->has_random_ports &&
-            probe_finds_peer(engine->settings, NULL, 0, PROBE_ROUND_MS);
+            probe_finds_peer(engine->settings, nullptr, 0, PROBE_ROUND_MS);
     }
     starting->may_found = action == DO_FOUND;
     engine->membership.layout.joins |= action == DO_WAIT;
@@ -474,7 +474,7 @@ static void act(struct engine *engine, const struct start_plan *plan, uint64_t j
     } else if (plan->action == DO_REFUSE || plan->action == DO_YIELD) {
         struct error why;
         engine->exit_code =
-            (int)disk_facts_explain(&starting->found, plan->reason, NULL, &why);
+            (int)disk_facts_explain(&starting->found, plan->reason, nullptr, &why);
         log_line(LOG_LEVEL_ERROR, "event=halt reason=%s",
                  plan->reason == WHY_PARTIAL_LOG ? "unreadable" : "replaced");
         log_message("%s", why.text);

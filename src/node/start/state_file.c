@@ -22,20 +22,20 @@ static bool belongs_to_log(const struct snapshot_head *head,
 struct kv *state_file_read(struct snapshot_reader *reader, struct error *error)
 {
     struct kv_load *load = kv_load_begin();
-    struct kv *kv = NULL;
-    const char *refusal = NULL;
+    struct kv *kv = nullptr;
+    const char *refusal = nullptr;
     bool is_read = true;
-    for (uint64_t i = 0; i < reader->head.chunk_count && is_read && refusal == NULL;
+    for (uint64_t i = 0; i < reader->head.chunk_count && is_read && refusal == nullptr;
          i++) {
         struct cs_view records = snapshot_reader_chunk(reader, i);
-        is_read = records.data != NULL;
-        refusal = is_read ? kv_load_records(load, records) : NULL;
+        is_read = records.data != nullptr;
+        refusal = is_read ? kv_load_records(load, records) : nullptr;
     }
     refusal = kv_load_end(&load, &kv);
     if (!is_read) {
         (void)error_set(error, "%s", reader->error);
         kv_destroy(&kv);
-    } else if (refusal != NULL) {
+    } else if (refusal != nullptr) {
         (void)error_set(error, "%s cannot be loaded: %s", reader->name, refusal);
     }
     return kv;
@@ -49,11 +49,11 @@ static struct kv *read_state(struct snapshot_reader *reader,
     cs_slot slot = recovery->base.slot;
     if (snapshot_reader_open(reader, files, slot, KV_RECORD_NEWEST) != WAL_OK) {
         (void)error_set(error, "%s", reader->error);
-        return NULL;
+        return nullptr;
     }
     if (!belongs_to_log(&reader->head, recovery)) {
         (void)error_set(error, "%s belongs to another log", reader->name);
-        return NULL;
+        return nullptr;
     }
     return state_file_read(reader, error);
 }
@@ -63,7 +63,7 @@ struct kv *state_file_load(const struct files *files,
                            struct state_file *out)
 {
     struct snapshot_reader reader;
-    *out = (struct state_file){0};
+    *out = (struct state_file){};
     struct kv *kv = read_state(&reader, files, recovery, &out->why);
     out->head = reader.head;
     out->repaired_count = reader.repaired_count;
@@ -90,7 +90,7 @@ static bool write_records(struct snapshot_worker *worker,
                           struct progress_bar *progress,
                           struct snapshot_notice *notice)
 {
-    struct cs_buffer records = {0};
+    struct cs_buffer records = {};
     uint64_t done_bytes = 0;
     enum kv_save_step step = KV_SAVE_MORE;
     bool is_written = true;
@@ -115,7 +115,7 @@ bool state_file_write(const struct files *files,
                       const struct snapshot_head *head,
                       struct error *out_error)
 {
-    return state_file_write_shown(files, kv, head, NULL, out_error);
+    return state_file_write_shown(files, kv, head, nullptr, out_error);
 }
 
 bool state_file_write_shown(const struct files *files,
@@ -124,7 +124,7 @@ bool state_file_write_shown(const struct files *files,
                             struct progress_bar *progress,
                             struct error *out_error)
 {
-    struct snapshot_notice notice = {0};
+    struct snapshot_notice notice = {};
     struct snapshot_worker *worker = snapshot_worker_new(files, KV_RECORD_NEWEST);
     const struct snapshot_order begin = {.kind = ORDER_BEGIN,
                                          .slot = head->slot,

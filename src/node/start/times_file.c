@@ -33,7 +33,7 @@ static void warn_ignored(const char *text)
 
 void times_file_load(struct engine *engine)
 {
-    struct cs_buffer content = {0};
+    struct cs_buffer content = {};
     int error =
         small_file_read(&engine->files, TIMES_NAME, TIMELINE_PACKED_BYTES_MAX, &content);
     if (error != 0 && error != ENOENT) {
@@ -74,7 +74,7 @@ void times_file_tick(struct engine *engine, uint64_t now_ms)
 void times_file_save(struct engine *engine)
 {
     small_writer_wait(&engine->times_file.writer);
-    if (engine->service == NULL || engine->exit_code != ENGINE_EXIT_OK ||
+    if (engine->service == nullptr || engine->exit_code != ENGINE_EXIT_OK ||
         service_timeline(engine->service)->last.wall_ms == 0 ||
         service_timeline(engine->service)->spans.bytes == 0) {
         return;

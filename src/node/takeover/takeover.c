@@ -25,7 +25,7 @@ struct own_files {
 
 bool takeover_is_pending(const struct settings *settings)
 {
-    return settings->takeover != NULL && settings->takeover->stage == TAKEOVER_PENDING;
+    return settings->takeover != nullptr && settings->takeover->stage == TAKEOVER_PENDING;
 }
 
 bool takeover_may_lack_writes(const struct settings *settings)
@@ -59,7 +59,7 @@ static void set_name(struct settings *settings, const char *name)
 /* "default" is etcd's name without --name. An operator who omits that flag wants no renaming. */
 static bool is_name_given(const struct takeover *takeover)
 {
-    return takeover != NULL && strcmp(takeover->given_name, "default") != 0;
+    return takeover != nullptr && strcmp(takeover->given_name, "default") != 0;
 }
 
 /* True if --name differs from the stored name, which only force-new-cluster can change. */
@@ -91,7 +91,7 @@ read_own_files(struct disk_facts *found, struct own_files *out, struct error *ou
     const char *path = found->peer_facts.settings->data_directory;
     struct files files;
     struct address_book address_book;
-    *out = (struct own_files){0};
+    *out = (struct own_files){};
     enum engine_exit code = directory_settle(path, FOR_NODE, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
@@ -167,7 +167,7 @@ static bool check_members(struct etcd_directory *etcd, struct error *out_error)
                          "all, and remove any member that has not started. If there is "
                          "none, or etcd fails here, replace this member in etcd");
     }
-    if (own == NULL || own->name[0] == '\0') {
+    if (own == nullptr || own->name[0] == '\0') {
         return error_set(
             out_error,
             "by its own files, the member %llx was removed from etcd's "
@@ -269,7 +269,7 @@ static void drop_other_members(struct takeover *takeover)
     struct etcd_directory *etcd = &takeover->etcd;
     const struct etcd_member *own =
         etcd_members_find(&etcd->members, etcd->log.member_id);
-    if (own != NULL && etcd->members.count > 1) {
+    if (own != nullptr && etcd->members.count > 1) {
         etcd->members.items[0] = *own;
         etcd->members.items[0].is_learner = false;
         etcd->members.count = 1;
@@ -355,7 +355,7 @@ static enum engine_exit choose(struct settings *settings,
                                struct error *out_error)
 {
     struct takeover *takeover = settings->takeover;
-    struct disk_facts found = {0};
+    struct disk_facts found = {};
     struct own_files own;
     bool *facts = found.peer_facts.start.facts;
     peer_facts_take_settings(&found.peer_facts, settings);
@@ -378,7 +378,7 @@ static enum engine_exit choose(struct settings *settings,
                                           : "wal");
     }
     if (plan.action == DO_REFUSE) {
-        return disk_facts_explain(&found, plan.reason, NULL, out_error);
+        return disk_facts_explain(&found, plan.reason, nullptr, out_error);
     }
     if (plan.action == DO_TAKE_OVER || plan.action == DO_ASK_PORT) {
         return begin_takeover(settings, &found.peer_facts.start, out_error);
@@ -412,7 +412,7 @@ int takeover_prepare(struct settings *settings, struct error *out_error)
 {
     static struct takeover takeover;
     struct member_files files;
-    takeover = (struct takeover){0};
+    takeover = (struct takeover){};
     memcpy(takeover.given_name, settings->nodes[settings->node_index].name,
            SETTINGS_NAME_BYTES);
     settings->takeover = &takeover;

@@ -52,7 +52,7 @@ static bool has_other_ttl(const struct comparison *run, uint64_t id)
 {
     return run->other_ttls.bytes > 0 &&
            bsearch(&id, run->other_ttls.data, run->other_ttls.bytes / sizeof id,
-                   sizeof id, compare_ids) != NULL;
+                   sizeof id, compare_ids) != nullptr;
 }
 
 /* ---- keys ---- */
@@ -103,9 +103,9 @@ static bool check_key(struct comparison *run,
     if (revision > run->common_revision || (exists && !is_common)) {
         return true;
     }
-    bool agrees = best == NULL ? !exists
-                  : exists     ? is_equal(&own, best) && !has_other_ttl(run, own.lease)
-                               : may_have_deleted(run, key);
+    bool agrees = best == nullptr ? !exists
+                  : exists        ? is_equal(&own, best) && !has_other_ttl(run, own.lease)
+                                  : may_have_deleted(run, key);
     return agrees || name_key(run, key);
 }
 
@@ -121,7 +121,7 @@ static bool check_record(struct comparison *run, const struct state_record *reco
         return check_key(run, item.key, item.modified_revision, &item);
     }
     if (backup_totals_take_deletion(record, &deletion)) {
-        return check_key(run, deletion.key, deletion.revision, NULL);
+        return check_key(run, deletion.key, deletion.revision, nullptr);
     }
     if (record->type == KV_RECORD_TXNS) {
         (void)kv_record_take_words(record->fields, &run->forgotten_revision, 1);
@@ -129,7 +129,7 @@ static bool check_record(struct comparison *run, const struct state_record *reco
         digest_add(&run->accounts, accounts_digest_record(record->fields));
         if (kv_record_kind(record->fields) == KV_LATER_AUTH &&
             kv_record_take_mixed(record->fields, words, AUTH_WORDS,
-                                 &(struct cs_view){0})) {
+                                 &(struct cs_view){})) {
             run->is_auth_enabled = words[AUTH_ENABLED] != 0;
             run->auth_revision = words[AUTH_CHANGES] + 1;
         }

@@ -46,20 +46,20 @@ static bool has_files(const char *member, const char *name, int *error)
         return false;
     }
     DIR *listing = opendir(path_of(member, name).text);
-    if (listing == NULL) {
+    if (listing == nullptr) {
         *error = errno;
         return false;
     }
-    const struct dirent *entry = NULL;
+    const struct dirent *entry = nullptr;
     do {
         errno = 0;
         // No other thread has this listing, so readdir() is safe.
         // cppcheck-suppress readdirCalled
         entry = readdir(listing); // NOLINT(concurrency-mt-unsafe)
-    } while (entry != NULL && !is_named(entry));
-    *error = entry == NULL && errno != 0 ? errno : *error;
+    } while (entry != nullptr && !is_named(entry));
+    *error = entry == nullptr && errno != 0 ? errno : *error;
     (void)closedir(listing);
-    return entry != NULL;
+    return entry != nullptr;
 }
 
 int takeover_files_look(const char *member, struct member_files *out_files)

@@ -83,7 +83,7 @@ static bool execute_log(const struct settings *settings,
     if (etcd->bolt.has_failed) {
         return error_set(out_why, "%s %s", etcd->database_path, etcd->bolt.why.text);
     }
-    return why == NULL ||
+    return why == nullptr ||
            error_set(
                out_why,
                "%s may lack writes that etcd acknowledged: it ends at index %llu, and "
@@ -228,7 +228,7 @@ import(struct engine *engine, struct backup *backup, struct error *out_error)
     found->peer_facts.start.facts[SELF_ALONE] = settings->node_count == 1;
     const struct start_plan plan = start_step(&found->peer_facts.start, START_READ, 0);
     if (plan.action == DO_REFUSE) {
-        return disk_facts_explain(found, plan.reason, NULL, out_error);
+        return disk_facts_explain(found, plan.reason, nullptr, out_error);
     }
     if (plan.action == DO_IMPORT) {
         code = write_state(engine, backup, out_error);
@@ -242,7 +242,7 @@ import(struct engine *engine, struct backup *backup, struct error *out_error)
 /* Converts etcd's data into the node's files. It only reads etcd's, and each error says so. */
 enum engine_exit takeover_import(struct engine *engine, struct error *out_error)
 {
-    struct backup backup = {0};
+    struct backup backup = {};
     enum engine_exit code = import(engine, &backup, out_error);
     backup_fini(&backup);
     if (code != ENGINE_EXIT_OK) {
@@ -316,7 +316,7 @@ static int store_address_book(struct engine *engine)
     struct address_book stored;
     members_writer_put(&engine->members_writer, replica_address_book(engine->replica));
     members_writer_fini(&engine->members_writer);
-    engine->members_writer = (struct members_writer){0};
+    engine->members_writer = (struct members_writer){};
     members_writer_load(&engine->members_writer, &engine->files, &stored);
     return stored.infos[stored.own_index].name[0] != '\0' ? 0 : EIO;
 }
@@ -324,7 +324,7 @@ static int store_address_book(struct engine *engine)
 enum engine_exit takeover_import_finish(struct engine *engine, struct error *out_error)
 {
     struct takeover *takeover = engine->settings->takeover;
-    if (takeover == NULL || takeover->stage == TAKEOVER_CLOSED ||
+    if (takeover == nullptr || takeover->stage == TAKEOVER_CLOSED ||
         paxos_config_of(replica_core(engine->replica))->started == 0) {
         return ENGINE_EXIT_OK;
     }
@@ -356,7 +356,7 @@ enum engine_exit takeover_import_finish(struct engine *engine, struct error *out
     if (was_pending) {
         etcd_directory_close(&takeover->etcd);
     }
-    if (was_pending && engine->peers != NULL) {
+    if (was_pending && engine->peers != nullptr) {
         (void)notify_send(NOTIFY_READY);
     }
     return ENGINE_EXIT_OK;

@@ -117,7 +117,7 @@ static struct command command_of(const struct account *account,
                                  struct operation operation)
 {
     return (struct command){.op = operation,
-                            .user = account != NULL ? account->user->id : 0,
+                            .user = account != nullptr ? account->user->id : 0,
                             .generation = GENERATION_ANY};
 }
 
@@ -142,14 +142,14 @@ static Pb__Step *step_at(const Pb__TxnRequest *txn, size_t i)
 static const char *prepare(const struct execution *run, const Pb__TxnRequest *txn)
 {
     const struct etcd_limits *limits = &run->state->limits;
-    const char *why = NULL;
+    const char *why = nullptr;
     for (size_t i = 0; i < txn->n_compare; i++) {
         if (txn->compare[i]->target == PB__COMPARE__TARGET__LEASE &&
             run->state->survey->missing_leases > 0) {
             return UNCERTAIN; // the import has changed the lease of such keys
         }
     }
-    for (size_t i = 0; why == NULL && i < txn->n_success + txn->n_failure; i++) {
+    for (size_t i = 0; why == nullptr && i < txn->n_success + txn->n_failure; i++) {
         Pb__Step *step = step_at(txn, i);
         if (step->kind_case == PB__STEP__KIND_REQUEST_TXN) {
             why = prepare(run, step->request_txn);
@@ -157,12 +157,12 @@ static const char *prepare(const struct execution *run, const Pb__TxnRequest *tx
             const Pb__PutRequest *put = step->request_put;
             why = put->key.len > limits->key_bytes || put->value.len > limits->value_bytes
                       ? BEYOND_LIMITS
-                      : NULL;
+                      : nullptr;
         } else if (step->kind_case == PB__STEP__KIND_REQUEST_RANGE) {
             uint64_t revision = (uint64_t)step->request_range->revision;
             bool exists = revision >= kv_compaction_mark(run->kv) &&
                           revision <= kv_revision(run->kv);
-            why = revision == 0 || exists ? NULL : UNCERTAIN;
+            why = revision == 0 || exists ? nullptr : UNCERTAIN;
             step->request_range->revision = 0;
             step->request_range->count_only = true;
         }
@@ -193,7 +193,7 @@ static enum cs_status apply_txn(struct execution *run, const Pb__TxnRequest *txn
     const struct plan_terms terms = {DEFERRED_ALL_POSSIBLE, .has_account = true};
     struct command command =
         command_of(run->account, (struct operation){.number = OP_TXN});
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     struct txn_plan plan;
     enum cs_status status = CS_MALFORMED;
     if (plan_make(txn, terms, &run->arena, &plan, &packed).code == ETCD_OK) {
@@ -214,7 +214,7 @@ static Pb__TxnRequest *unpack_txn(struct message_field request, struct arena *ar
                        : is_put                      ? &pb__put_request__descriptor
                                                      : &pb__delete_request__descriptor,
                        request.bytes, arena, &unused);
-    if (message == NULL || request.number == REQUEST_TXN) {
+    if (message == nullptr || request.number == REQUEST_TXN) {
         return message;
     }
     Pb__TxnRequest *txn = message_new(&pb__txn_request__descriptor, arena);
@@ -232,22 +232,22 @@ static const char *write_keys(struct execution *run, struct message_field reques
 {
     const Pb__TxnRequest *txn = unpack_txn(request, &run->arena);
     bool is_refused = run->is_unknown_caller;
-    for (size_t i = 0; txn != NULL && i < txn->n_success + txn->n_failure; i++) {
+    for (size_t i = 0; txn != nullptr && i < txn->n_success + txn->n_failure; i++) {
         is_refused |= run->alarms[ALARM_NOSPACE].count > 0 &&
                       step_at(txn, i)->kind_case == PB__STEP__KIND_REQUEST_PUT;
     }
-    const char *why = txn != NULL ? prepare(run, txn) : BEYOND_LIMITS;
-    if (is_refused || why != NULL) {
-        return is_refused ? NULL : why;
+    const char *why = txn != nullptr ? prepare(run, txn) : BEYOND_LIMITS;
+    if (is_refused || why != nullptr) {
+        return is_refused ? nullptr : why;
     }
     enum cs_status status = apply_txn(run, txn);
     if (status == CS_FORBIDDEN && request.number == REQUEST_TXN) {
         keep_what_all_check(txn);
-        return apply_txn(run, txn) == CS_FORBIDDEN ? NULL : UNCERTAIN;
+        return apply_txn(run, txn) == CS_FORBIDDEN ? nullptr : UNCERTAIN;
     }
     bool is_as_etcd = !response_is_error(status) || status == CS_FORBIDDEN ||
                       status == CS_NO_KEY || status == CS_NO_LEASE;
-    return is_as_etcd ? NULL : BEYOND_LIMITS;
+    return is_as_etcd ? nullptr : BEYOND_LIMITS;
 }
 
 /* ---- leases ---- */
@@ -263,7 +263,7 @@ static void grant(const struct execution *run, struct cs_view request)
         uint64_t ttl_ms = (uint64_t)ttl_s * MS_PER_S;
         kv_import_lease(run->kv,
                         &(struct kv_lease){id, KV_LEASE_SHARED, ttl_ms,
-                                           ETCD_IMPORT_TIME_MS + ttl_ms, 0, NULL});
+                                           ETCD_IMPORT_TIME_MS + ttl_ms, 0, nullptr});
     }
 }
 
@@ -280,17 +280,18 @@ static const char *revoke(const struct execution *run, uint64_t id)
 {
     bool has_keys = false;
     if (!kv_import_has_lease(run->kv, id)) {
-        return NULL;
+        return nullptr;
     }
     kv_walk_lease(run->kv, id, view_of_text(""), note_item, &has_keys);
     if (has_keys &&
         run->is_unknown_caller) { // late releases do not compare an admin's revision
-        return run->account != NULL && run->account->user->is_admin ? UNCERTAIN : NULL;
+        return run->account != nullptr && run->account->user->is_admin ? UNCERTAIN
+                                                                       : nullptr;
     }
     const struct command command = command_of(
         run->account, (struct operation){.number = OP_LEASE_REVOKE, .lease = id});
     enum cs_status status = apply(run->kv, &command);
-    return status == CS_DELETED || status == CS_FORBIDDEN ? NULL : BEYOND_LIMITS;
+    return status == CS_DELETED || status == CS_FORBIDDEN ? nullptr : BEYOND_LIMITS;
 }
 
 /* ---- users and roles ---- */
@@ -309,25 +310,25 @@ static bool changes_no_account(const struct kv *kv, struct message_field request
     const struct account *user = kv_account_by_name(kv, name);
     switch (request.number) {
     case REQUEST_AUTH_ENABLE:
-        return kv_auth_is_enabled(kv) || user == NULL || !user->user->is_admin;
+        return kv_auth_is_enabled(kv) || user == nullptr || !user->user->is_admin;
     case REQUEST_AUTH_DISABLE:
         return !kv_auth_is_enabled(kv);
     case REQUEST_USER_ADD:
-        return user != NULL;
+        return user != nullptr;
     case REQUEST_USER_DELETE:
     case REQUEST_USER_PASSWORD:
-        return user == NULL;
+        return user == nullptr;
     case REQUEST_USER_GRANT:
-        return user == NULL || account_has_role(user, role) ||
-               (view_compare(role, root) != 0 && kv_role_by_name(kv, role) == NULL);
+        return user == nullptr || account_has_role(user, role) ||
+               (view_compare(role, root) != 0 && kv_role_by_name(kv, role) == nullptr);
     case REQUEST_USER_REVOKE:
-        return user == NULL || !account_has_role(user, role);
+        return user == nullptr || !account_has_role(user, role);
     case REQUEST_ROLE_ADD:
-        return kv_role_by_name(kv, name) != NULL;
+        return kv_role_by_name(kv, name) != nullptr;
     case REQUEST_ROLE_DELETE:
     case REQUEST_ROLE_GRANT:
     case REQUEST_ROLE_REVOKE:
-        return kv_role_by_name(kv, name) == NULL;
+        return kv_role_by_name(kv, name) == nullptr;
     default:
         return false;
     }
@@ -338,11 +339,11 @@ static const char *check_account_change(const struct execution *run,
                                         struct message_field request)
 {
     bool is_denied = kv_auth_is_enabled(run->kv) &&
-                     (run->account == NULL || !run->account->user->is_admin);
+                     (run->account == nullptr || !run->account->user->is_admin);
     if (request.number < REQUEST_AUTH_ENABLE || request.number > REQUEST_ROLE_REVOKE) {
         return "is of an unknown kind";
     }
-    return is_denied || changes_no_account(run->kv, request) ? NULL
+    return is_denied || changes_no_account(run->kv, request) ? nullptr
                                                              : "changes users or roles";
 }
 
@@ -354,9 +355,9 @@ static const char *execute_request(struct execution *run, struct message_field r
     enum { ALARM_ACTIVATE = 1, ALARM_DISARM };
     uint64_t first = message_get(request.bytes, 1).value;
     const struct command compaction = command_of(
-        NULL, (struct operation){.number = OP_COMPACT, .amount = (int64_t)first});
+        nullptr, (struct operation){.number = OP_COMPACT, .amount = (int64_t)first});
     if (run->alarms[ALARM_CORRUPT].count > 0 && request.number <= REQUEST_REVOKE) {
-        return NULL;
+        return nullptr;
     }
     switch (request.number) {
     case REQUEST_PUT:
@@ -365,10 +366,10 @@ static const char *execute_request(struct execution *run, struct message_field r
         return write_keys(run, request);
     case REQUEST_COMPACT:
         (void)apply(run->kv, &compaction);
-        return NULL;
+        return nullptr;
     case REQUEST_GRANT:
         grant(run, request.bytes);
-        return NULL;
+        return nullptr;
     case REQUEST_REVOKE:
         return revoke(run, first);
     case REQUEST_ALARM:
@@ -376,7 +377,7 @@ static const char *execute_request(struct execution *run, struct message_field r
             set_alarm(run, message_get(request.bytes, 2).value,
                       message_get(request.bytes, 3).value, first == ALARM_ACTIVATE);
         }
-        return NULL;
+        return nullptr;
     case REQUEST_ID:
     case REQUEST_HEADER:
     case REQUEST_RANGE:
@@ -390,7 +391,7 @@ static const char *execute_request(struct execution *run, struct message_field r
     case REQUEST_CLUSTER_VERSION:
     case REQUEST_MEMBER_ATTRIBUTES:
     case REQUEST_DOWNGRADE:
-        return NULL;
+        return nullptr;
     default:
         return check_account_change(run, request);
     }
@@ -406,14 +407,14 @@ static const char *execute_entry(struct execution *run, struct cs_view rest)
     const struct cs_view header = message_get(rest, REQUEST_HEADER).bytes;
     uint64_t memory_bytes = run->state->limits.memory_bytes;
     struct message_field field;
-    const char *why = message_is_valid(rest) ? NULL : BEYOND_LIMITS;
+    const char *why = message_is_valid(rest) ? nullptr : BEYOND_LIMITS;
     if (kv_auth_is_enabled(run->kv)) {
         run->account = kv_account_by_name(run->kv, message_get(header, USER).bytes);
         run->is_unknown_caller =
-            run->account == NULL ||
+            run->account == nullptr ||
             message_get(header, AUTH_REVISION).value < kv_auth_revision(run->kv);
     }
-    while (why == NULL && message_take(&rest, &field)) {
+    while (why == nullptr && message_take(&rest, &field)) {
         why = execute_request(run, field);
     }
     arena_fini(&run->arena);
@@ -428,20 +429,21 @@ const char *takeover_log_execute(const struct raft_log *log,
                                  struct takeover_replay *out)
 {
     struct execution run = {.state = state, .kv = state->kv};
-    const char *why = log->missing_index != 0 ? "is too far ahead of the database" : NULL;
+    const char *why =
+        log->missing_index != 0 ? "is too far ahead of the database" : nullptr;
     *out = (struct takeover_replay){.index = log->missing_index,
                                     .revision = kv_revision(run.kv),
                                     .committed_revision = kv_revision(run.kv)};
     state->out_corrupt->count = 0;
     read_alarms(&run);
-    for (size_t i = 0; why == NULL && i < raft_log_count(log); i++) {
+    for (size_t i = 0; why == nullptr && i < raft_log_count(log); i++) {
         const struct raft_entry entry = raft_log_entry(log, i);
         // etcd/file/members.c reads the changes of members. The v2 API has a store of its own.
         if (!entry.is_change && !message_get(entry.data, REQUEST_V2).has_bytes) {
             out->index = entry.index;
             why = execute_entry(&run, entry.data);
         }
-        out->revision = why == NULL ? kv_revision(run.kv) : out->revision;
+        out->revision = why == nullptr ? kv_revision(run.kv) : out->revision;
         if (entry.index <= log->commit_index) {
             out->committed_revision = out->revision;
         }

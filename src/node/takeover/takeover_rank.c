@@ -82,7 +82,7 @@ enum takeover_verdict takeover_rank_compare(struct takeover *takeover,
  */
 struct error takeover_rank_format_note(const struct takeover *takeover, bool is_fetched)
 {
-    struct error note = {0};
+    struct error note = {};
     (void)error_set(&note, "member %llx, data %016llx%016llx\n",
                     (unsigned long long)takeover->etcd.log.member_id,
                     (unsigned long long)takeover->data.high,
@@ -103,7 +103,7 @@ void takeover_rank_take_facts(const struct takeover *takeover,
                               const struct files *files,
                               bool *facts)
 {
-    struct wal_recovery log = {0};
+    struct wal_recovery log = {};
     struct error note;
     (void)note_read(files, NOTE_IMPORTING, &note);
     facts[DISK_SAME] =

@@ -22,15 +22,16 @@ enum { ASK_MS = 1000, ROUND_MS = 20 };
 static bool has_finished(const struct peer_settings *target)
 {
     struct error unused;
-    struct cs_buffer frame = {0};
+    struct cs_buffer frame = {};
     void *context = zmq_ctx_new();
     struct peer *peer = peer_open(context, target, &unused);
     bool has_reply = false;
-    wire_pack_core(&frame, &(struct paxos_message){.type = PAXOS_CONFIG}, NULL, NULL);
-    for (int ms = 0; peer != NULL && ms < ASK_MS && !has_reply; ms += ROUND_MS) {
+    wire_pack_core(&frame, &(struct paxos_message){.type = PAXOS_CONFIG}, nullptr,
+                   nullptr);
+    for (int ms = 0; peer != nullptr && ms < ASK_MS && !has_reply; ms += ROUND_MS) {
         peer_reconnect(peer, clock_now_ms());
         (void)peer_send_urgent(peer, view_of_buffer(&frame));
-        (void)poll(NULL, 0, ROUND_MS);
+        (void)poll(nullptr, 0, ROUND_MS);
         (void)peer_receive_lost(peer);
         has_reply = peer_take_reply(peer, &frame);
     }
@@ -48,12 +49,12 @@ static bool has_any_finished(const struct settings *settings)
         view_of_text(founders[0] != '\0' ? founders : settings->as_etcd.initial_cluster);
     struct error unused;
     struct keyring *keyring = keyring_open(transport_secret(settings), &unused);
-    struct peer_keys keys = {0};
+    struct peer_keys keys = {};
     char name[PEERS_NAME_BYTES];
     char address[MEMBER_ADDRESS_BYTES];
     struct peer_settings target = {name, address, .frame_bytes_max = LIMIT_FRAME_BYTES};
-    if (keyring != NULL || settings->as_etcd.is_peer_anonymous) {
-        peer_keys_init(&keys, keyring != NULL ? keyring : keyring_public(), "");
+    if (keyring != nullptr || settings->as_etcd.is_peer_anonymous) {
+        peer_keys_init(&keys, keyring != nullptr ? keyring : keyring_public(), "");
         target.keys = &keys;
     }
     bool is_found = false;
@@ -73,11 +74,11 @@ void takeover_refusal_advise(const struct settings *settings, struct error *erro
 {
     char *remedy = strstr(error->text, START_ETCD_AGAIN);
     bool is_finished = has_any_finished(settings);
-    if (is_finished && remedy != NULL) {
+    if (is_finished && remedy != nullptr) {
         *remedy = '\0';
     }
     error_add(error, TAKEOVER_UNCHANGED);
-    if (is_finished || remedy != NULL) {
+    if (is_finished || remedy != nullptr) {
         error_add(error,
                   ". %s do not start etcd, but keep consens running on the others, or "
                   "start it there. Follow their logs until they serve, move this node's "

@@ -38,16 +38,16 @@ static const char *find_installer(const struct as_etcd *given)
         return "RKE2";
     }
     if (ends_with(given->directory, "/var/lib/data") &&
-        strstr(given->peer_urls, ".etcd-discovery.") != NULL) {
+        strstr(given->peer_urls, ".etcd-discovery.") != nullptr) {
         return "HyperShift";
     }
-    return is_of_k0s(given->directory) ? "k0s" : NULL;
+    return is_of_k0s(given->directory) ? "k0s" : nullptr;
 }
 
 bool takeover_setup_check_installer(const struct as_etcd *given, struct error *out_error)
 {
     const char *installer = find_installer(given);
-    return installer == NULL ||
+    return installer == nullptr ||
            error_set(out_error,
                      "%s is the data-dir of %s, which looks there for etcd's own files. "
                      "Without them it would remove this member, or take it for a new "

@@ -9,7 +9,7 @@ user_find_grant(const struct user *user, struct cs_view key, bool is_write)
             return grant;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 bool user_includes(const struct user *user, const struct user *other)
@@ -17,7 +17,7 @@ bool user_includes(const struct user *user, const struct user *other)
     bool includes = !other->is_admin && (user->is_monitor || !other->is_monitor);
     for (uint32_t i = 0; includes && i < other->grant_count; i++) {
         const struct grant *grant = &other->grants[i];
-        includes = user_find_grant(user, grant->prefix, grant->may_write) != NULL;
+        includes = user_find_grant(user, grant->prefix, grant->may_write) != nullptr;
     }
     return includes || user->is_admin;
 }
@@ -25,30 +25,31 @@ bool user_includes(const struct user *user, const struct user *other)
 /* The user's parent if that limits its rights, else NULL. */
 static const struct user *limit_of(const struct user *user)
 {
-    return user->parent != NULL && !user->parent->is_admin ? user->parent : NULL;
+    return user->parent != nullptr && !user->parent->is_admin ? user->parent : nullptr;
 }
 
 bool user_is_granted(const struct user *user, struct cs_view key, bool is_write)
 {
     const struct user *limit = limit_of(user);
-    return user_find_grant(user, key, is_write) != NULL &&
-           (limit == NULL || user_find_grant(limit, key, is_write) != NULL);
+    return user_find_grant(user, key, is_write) != nullptr &&
+           (limit == nullptr || user_find_grant(limit, key, is_write) != nullptr);
 }
 
 bool user_may_monitor(const struct user *user)
 {
     const struct user *limit = limit_of(user);
-    return user->is_admin || (user->is_monitor && (limit == NULL || limit->is_monitor));
+    return user->is_admin ||
+           (user->is_monitor && (limit == nullptr || limit->is_monitor));
 }
 
 bool user_is_suspended(const struct user *user)
 {
-    return user->is_suspended || (user->parent != NULL && user->parent->is_suspended);
+    return user->is_suspended || (user->parent != nullptr && user->parent->is_suspended);
 }
 
 uint64_t user_expires_ms(const struct user *user)
 {
-    uint64_t limit_ms = user->parent != NULL ? user->parent->expires_ms : 0;
+    uint64_t limit_ms = user->parent != nullptr ? user->parent->expires_ms : 0;
     return limit_ms != 0 && (user->expires_ms == 0 || limit_ms < user->expires_ms)
                ? limit_ms
                : user->expires_ms;
@@ -64,13 +65,13 @@ const char *user_find_lapse(struct cs_view message)
 {
     return view_is_text(message, USER_SUSPENDED) ? USER_SUSPENDED
            : view_is_text(message, USER_EXPIRED) ? USER_EXPIRED
-                                                 : NULL;
+                                                 : nullptr;
 }
 
 struct cs_view user_parent_name(struct cs_view name)
 {
-    const uint8_t *slash = name.bytes > 0 ? memchr(name.data, '/', name.bytes) : NULL;
-    return view_of(name.data, slash != NULL ? (size_t)(slash - name.data) : 0);
+    const uint8_t *slash = name.bytes > 0 ? memchr(name.data, '/', name.bytes) : nullptr;
+    return view_of(name.data, slash != nullptr ? (size_t)(slash - name.data) : 0);
 }
 
 bool user_has_same_token(const struct user *left, const struct user *right)

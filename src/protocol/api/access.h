@@ -154,7 +154,7 @@ bool user_has_expired(const struct user *user, uint64_t unix_ms);
 /* False if the user has each right that it ever had, so no check needs to be repeated (U20). */
 static inline bool user_may_have_lost_rights(const struct user *user)
 {
-    return user->was_narrowed || user->parent != NULL;
+    return user->was_narrowed || user->parent != nullptr;
 }
 
 /* USER_SUSPENDED or USER_EXPIRED if the message is that one, else NULL. */

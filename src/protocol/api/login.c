@@ -21,7 +21,7 @@ void login_format(const uint8_t token[LOGIN_BYTES], char out_text[LOGIN_TEXT_BYT
 uint32_t password_cost_of(struct cs_view hash)
 {
     const uint8_t *at = hash.data;
-    if (hash.bytes != PASSWORD_HASH_BYTES || memchr(at, 0, hash.bytes) != NULL ||
+    if (hash.bytes != PASSWORD_HASH_BYTES || memchr(at, 0, hash.bytes) != nullptr ||
         memcmp(at, "$2", 2) != 0 || at[3] != '$' || at[6] != '$' || at[4] < '0' ||
         at[4] > '9' || at[5] < '0' || at[5] > '9') {
         return 0;

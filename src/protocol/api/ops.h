@@ -114,14 +114,14 @@ enum op_target { // of an HTTP request
       CHANGES_KEY | TAKES_SESSION | TAKES_VALUE | TAKES_TTL | TAKES_OWNER |              \
       TAKES_FLAGS | TAKES_LEASE | TAKES_PREVIOUS,                                        \
       RETURNS_STATUS, STATE(EFFECT_STORES, OWNER_REPLACED, check_nothing, size_given),   \
-      HTTP("PUT", ON_KEY, NULL), LIBRARY(KEY_VALUE),                                     \
+      HTTP("PUT", ON_KEY, nullptr), LIBRARY(KEY_VALUE),                                  \
       CLI("put", "KEY VALUE", "set the value of a key", "app/color blue",                \
           "Prints created or updated. Retries never apply the write twice. Without\n"    \
           "--keep it replaces the TTL and the owner.\n"))                                \
     X(DELETE, delete, 2, LEVEL_BASE, OP_IS_WRITE, NEEDS_WRITE,                           \
       CHANGES_KEY | TAKES_SESSION | TAKES_FLAGS | TAKES_PREVIOUS | TAKES_UNDOABLE,       \
       RETURNS_STATUS, STATE(EFFECT_DELETES, OWNER_REPLACED, check_nothing, size_given),  \
-      HTTP("DELETE", ON_KEY, NULL), LIBRARY(KEY),                                        \
+      HTTP("DELETE", ON_KEY, nullptr), LIBRARY(KEY),                                     \
       CLI("del", "KEY", "delete a key", "app/color",                                     \
           "Also deletes the keys that it owns.\n"))                                      \
     X(INCR, incr, 7, LEVEL_BASE, OP_IS_WRITE, NEEDS_WRITE,                               \
@@ -142,7 +142,7 @@ enum op_target { // of an HTTP request
     X(ADD, add, 5, LEVEL_BASE, OP_IS_WRITE, NEEDS_WRITE,                                 \
       TAKES_KEY | TAKES_GUARD | TAKES_VALUE | TAKES_TTL | TAKES_OWNER,                   \
       RETURNS_KEY, STATE(EFFECT_CREATES, OWNER_REPLACED, check_nothing, size_given),     \
-      HTTP("POST", ON_PREFIX, NULL), LIBRARY(KEY_VALUE),                                 \
+      HTTP("POST", ON_PREFIX, nullptr), LIBRARY(KEY_VALUE),                              \
       CLI("add", "PREFIX VALUE", "create a sequential key under a prefix",               \
           "jobs/ resize",                                                                \
           "Prints the new key: PREFIX, such as jobs/, and a rising 20-digit number.\n")) \
@@ -157,40 +157,40 @@ enum op_target { // of an HTTP request
           "must have a name and end in / or :, unless --partial or --all is given.\n"))
 #define CLI_OPS(X) /* all rows with a CLI column */                                      \
     X(GET, get, 8, LEVEL_BASE, OP_IS_READ, NEEDS_READ, READS_KEY,                        \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_KEY, NULL), LIBRARY(KEY),                   \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_KEY, nullptr), LIBRARY(KEY),                \
       CLI("get", "KEY", "print the value of a key", "app/color",                         \
           "Prints the exact bytes, without a newline. --wait blocks until the key\n"     \
           "exists.\n"))                                                                  \
     KEY_OPS(X)
 #define LOCAL_OPS(X) /* a function of the row's name in the service's status.c */        \
     X(STATUS, status, 10, LEVEL_BASE, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,         \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)         \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, nullptr), LIBRARY(VOID), NO_CLI)      \
     X(READY, ready, 11, LEVEL_BASE, OP_IS_LOCAL, NEEDS_NOTHING, TAKES_NOTHING,           \
-      RETURNS_STATUS, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)          \
+      RETURNS_STATUS, NO_STATE, HTTP("GET", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)       \
     X(METRICS, metrics, 12, LEVEL_BASE, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,       \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)         \
     X(MEMBERS, members, 13, LEVEL_BASE, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,       \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)
 #define USER_OPS(X) /* the key is a user's name; engine/kv/auth/users.h */               \
     X(TOKEN_ADD, token_add, 20, LEVEL_BASE, OP_IS_WRITE, NEEDS_TOKENS,                   \
       TAKES_KEY | TAKES_VALUE | TAKES_SESSION | TAKES_SCOPE,                             \
-      RETURNS_STATUS, NO_STATE, HTTP("PUT", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)          \
+      RETURNS_STATUS, NO_STATE, HTTP("PUT", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)       \
     X(TOKEN_RM, token_rm, 21, LEVEL_BASE, OP_IS_WRITE, NEEDS_TOKENS,                     \
       TAKES_KEY | TAKES_SESSION,                                                         \
-      RETURNS_STATUS, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), LIBRARY(KEY), NO_CLI)     \
+      RETURNS_STATUS, NO_STATE, HTTP("DELETE", ON_PAGE, nullptr), LIBRARY(KEY), NO_CLI)  \
     X(TOKEN_CONFIRM, token_confirm, 47, LEVEL_SUSPENDED_TOKENS, OP_IS_WRITE,             \
       NEEDS_TOKENS, TAKES_KEY | TAKES_SESSION,                                           \
-      RETURNS_STATUS, NO_STATE, HTTP("POST", ON_PAGE, NULL), LIBRARY(KEY), NO_CLI)       \
+      RETURNS_STATUS, NO_STATE, HTTP("POST", ON_PAGE, nullptr), LIBRARY(KEY), NO_CLI)    \
     X(TOKEN_SET, token_set, 48, LEVEL_TOKEN_TERMS, OP_IS_WRITE, NEEDS_TOKENS,            \
       TAKES_KEY | TAKES_VALUE | TAKES_SESSION | TAKES_SCOPE,                             \
-      RETURNS_STATUS, NO_STATE, HTTP("PATCH", ON_PAGE, NULL), LIBRARY(KEY), NO_CLI)      \
+      RETURNS_STATUS, NO_STATE, HTTP("PATCH", ON_PAGE, nullptr), LIBRARY(KEY), NO_CLI)   \
     X(TOKEN_USE, token_use, 49, LEVEL_TOKEN_TERMS, OP_IS_WRITE, NEEDS_ADMIN,             \
       TAKES_VALUE, /* only a node writes it */                                           \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
     X(TOKENS, tokens, 22, LEVEL_BASE, OP_IS_READ, NEEDS_TOKENS, TAKES_NOTHING,           \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)         \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, nullptr), LIBRARY(VOID), NO_CLI)      \
     X(WHOAMI, whoami, 23, LEVEL_BASE, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,            \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, nullptr), LIBRARY(VOID), NO_CLI)
 #define ETCD_OPS(X) /* for etcd/api; README.md has their arguments and results */        \
     X(LEASE_GRANT, lease_grant, 24, LEVEL_BASE, OP_IS_WRITE, NEEDS_USER,                 \
       TAKES_AMOUNT | TAKES_LEASE,                                                        \
@@ -229,29 +229,29 @@ enum op_target { // of an HTTP request
 #define MEMBER_OPS(X) /* the key is a member's name; see member_changes.c */             \
     X(MEMBER_REMOVE, member_remove, 33, LEVEL_BASE, OP_IS_ORDER, NEEDS_ADMIN,            \
       TAKES_KEY,                                                                         \
-      RETURNS_DATA, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)         \
+      RETURNS_DATA, NO_STATE, HTTP("DELETE", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)      \
     X(MEMBER_PROMOTE, member_promote, 34, LEVEL_BASE, OP_IS_ORDER, NEEDS_ADMIN,          \
       TAKES_KEY,                                                                         \
-      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
+      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)        \
     X(MEMBER_DEMOTE, member_demote, 35, LEVEL_BASE, OP_IS_ORDER, NEEDS_ADMIN,            \
       TAKES_KEY,                                                                         \
-      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
+      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)
 #define OPS(X) CLI_OPS(X) LOCAL_OPS(X)                                                   \
     X(HEAD, head, 9, LEVEL_BASE, OP_IS_READ, NEEDS_READ, READS_KEY,                      \
       RETURNS_STATUS, NO_STATE, NO_HTTP, LIBRARY(KEY), NO_CLI)                           \
     X(LIST, list, 17, LEVEL_BASE, OP_IS_READ, NEEDS_READ,                                \
       READS_KEY | TAKES_PREFIX | TAKES_PAGE | TAKES_KEYS | TAKES_END,                    \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PREFIX, NULL), LIBRARY(KEY), NO_CLI)        \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PREFIX, nullptr), LIBRARY(KEY), NO_CLI)     \
     X(SESSION, session, 3, LEVEL_BASE, OP_IS_WRITE, NEEDS_USER, TAKES_NOTHING,           \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
     X(TXN, txn, 16, LEVEL_BASE, OP_IS_WRITE, NEEDS_BRANCHES,                             \
       TAKES_BRANCHES | TAKES_GUARD | TAKES_WAIT | TAKES_REVISION | TAKES_UNDOABLE,       \
-      RETURNS_STATUS, NO_STATE, HTTP("POST", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)      \
+      RETURNS_STATUS, NO_STATE, HTTP("POST", ON_PAGE, nullptr), LIBRARY(VOID), NO_CLI)   \
     X(LEADER, leader, 14, LEVEL_BASE, OP_IS_ORDER, NEEDS_ADMIN, TAKES_KEY,               \
-      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
+      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)        \
     X(SNAPSHOT, snapshot, 15, LEVEL_BASE, OP_IS_FILE, NEEDS_ADMIN,                       \
       TAKES_REVISION | TAKES_PART,                                                       \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)         \
     X(WATCH, watch, 19, LEVEL_BASE, OP_IS_WATCH, NEEDS_READ,                             \
       TAKES_KEY | TAKES_PREFIX | TAKES_KEYS | TAKES_SINCE | TAKES_END | TAKES_PREVIOUS,  \
       RETURNS_STATUS, NO_STATE,                                                          \
@@ -261,11 +261,11 @@ enum op_target { // of an HTTP request
     X(ENDPOINTS, endpoints, 36, LEVEL_BASE, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,      \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
     X(CALLERS, callers, 38, LEVEL_BASE, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_NOTHING,         \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)         \
     X(ACTIVITY, activity, 50, LEVEL_BASE, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,     \
-      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)         \
     X(BRAKE, brake, 39, LEVEL_BASE, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_VALUE,               \
-      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
+      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)        \
     X(WAITERS, waiters, 54, LEVEL_BASE, OP_IS_LOCAL, NEEDS_READ, TAKES_KEY,              \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_KEY, "waiters"), NO_LIBRARY, NO_CLI)        \
     X(BOOTSTRAP, bootstrap, 55, LEVEL_BASE, OP_IS_LOCAL, NEEDS_NOTHING, /* dispatch.c */ \
@@ -274,7 +274,7 @@ enum op_target { // of an HTTP request
     X(UNDO, undo, 45, LEVEL_BASE, OP_IS_READ, NEEDS_READ,                                \
       TAKES_KEY | TAKES_PREFIX | TAKES_END | TAKES_SCOPE | TAKES_AFTER |                 \
       TAKES_NAMED_REVISION | TAKES_UNDO,                                                 \
-      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
+      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, nullptr), NO_LIBRARY, NO_CLI)        \
     X(ERASE, erase, 46, LEVEL_ERASE, OP_IS_WRITE, NEEDS_ADMIN,                           \
       TAKES_KEY | TAKES_SESSION,                                                         \
       RETURNS_STATUS, NO_STATE, HTTP("POST", ON_KEY, "erase"), NO_LIBRARY, NO_CLI)       \
@@ -318,7 +318,7 @@ static inline const struct op_row *op_row_of(uint32_t number)
 
 static inline bool op_exists(uint32_t number)
 {
-    return op_row_of(number)->word != NULL;
+    return op_row_of(number)->word != nullptr;
 }
 
 static inline bool op_is_write(uint32_t number)

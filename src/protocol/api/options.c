@@ -182,7 +182,7 @@ static inline __attribute__((always_inline)) bool load(const struct entry *entry
 {
     const struct command *command = &request->command;
     const void *field = (const char *)request + entry->at;
-    *out_value = (struct option_value){0};
+    *out_value = (struct option_value){};
     switch (entry->storage) {
     case STORE_NUMBER:
         out_value->number = *(const uint64_t *)field;
@@ -266,7 +266,7 @@ static const char *fixed_hint(const struct entry *entry, bool is_text)
         return "KEY=TOKEN, such as locks/deploy=41, with the key encoded as in a path";
     }
     bool is_unbounded = entry->row.form == FORM_NUMBER && entry->row.max == UINT64_MAX;
-    if (HINTS[entry->storage] == NULL && is_unbounded) {
+    if (HINTS[entry->storage] == nullptr && is_unbounded) {
         return entry->row.min > 0 ? "an integer from 1" : "an unsigned integer";
     }
     return HINTS[entry->storage];
@@ -278,7 +278,7 @@ struct option_hint option_hint(enum option_id id, bool is_text)
     const struct option_row *row = &ENTRIES[id].row;
     const char *fixed = fixed_hint(&ENTRIES[id], is_text);
     struct option_hint hint;
-    if (fixed != NULL) {
+    if (fixed != nullptr) {
         (void)snprintf(hint.text, sizeof hint.text, "%s", fixed);
     } else if (row->form == FORM_DURATION && is_text) {
         bool is_long = row->max >= HOUR_MS;

@@ -40,10 +40,10 @@ enum option_form { // in msgpack; in HTTP and on the command line
     /* HTTP expresses these three and unless_revision with entity tags. */               \
     X(IF_ABSENT, "if_absent", TAKES_CONDITION, FORM_FLAG, 0, 0,                          \
       CONDITION(COMMAND_IF_ABSENT), NO_HTTP,                                             \
-      CLI("if-absent", NULL, TAKES_VALUE, "only if the key does not exist"))             \
+      CLI("if-absent", nullptr, TAKES_VALUE, "only if the key does not exist"))          \
     X(IF_EXISTS, "if_exists", TAKES_CONDITION, FORM_FLAG, 0, 0,                          \
       CONDITION(COMMAND_IF_EXISTS), NO_HTTP,                                             \
-      CLI("if-exists", NULL, 0, "only if the key exists"))                               \
+      CLI("if-exists", nullptr, 0, "only if the key exists"))                            \
     X(IF_REVISION, "if_revision", TAKES_CONDITION, FORM_NUMBER, 0, UINT64_MAX,           \
       CONDITION(COMMAND_IF_REVISION), NO_HTTP,                                           \
       CLI("if-revision", "N", 0, "compare-and-swap: only if the key's revision is N"))   \
@@ -61,10 +61,10 @@ enum option_form { // in msgpack; in HTTP and on the command line
           "idempotency key: a repetition within 5 minutes gets\nthe first response"))    \
     X(KEEP, "keep", TAKES_VALUE | TAKES_FLAGS, FORM_FLAG, 0, 0,                          \
       BIT(OPERATION_KEEPS), HTTP("keep", NO_HEADER, 0),                                  \
-      CLI("keep", NULL, 0, "keep the key's TTL and owner"))                              \
+      CLI("keep", nullptr, 0, "keep the key's TTL and owner"))                           \
     X(PREV, "prev", TAKES_FLAGS, FORM_FLAG, 0, 0,                                        \
       BIT(OPERATION_PREV), HTTP("prev", NO_HEADER, 0),                                   \
-      CLI("prev", NULL, 0, "print the previous value"))                                  \
+      CLI("prev", nullptr, 0, "print the previous value"))                               \
     X(FENCE, "fence", TAKES_GUARD, FORM_FENCE, 1, LIMIT_KEY_BYTES,                       \
       SPECIAL(FENCE), HTTP("fence", HEAD_CONSENS_FENCE, 0),                              \
       CLI("fence", "KEY=TOKEN", 0,                                                       \
@@ -72,7 +72,8 @@ enum option_form { // in msgpack; in HTTP and on the command line
           "(or CONSENS_FENCE, which \"consens lock\" sets)"))                            \
     X(CONSISTENCY, "consistency", TAKES_REVISION, FORM_TEXT, 0, UINT64_MAX,              \
       SPECIAL(CONSISTENCY), HTTP("consistency", HEAD_CONSENS_CONSISTENCY, 0),            \
-      CLI("local", NULL, TAKES_READING, "read without a quorum; the data may be stale")) \
+      CLI("local", nullptr, TAKES_READING,                                               \
+        "read without a quorum; the data may be stale"))                                 \
     X(MIN_REVISION, "min_revision", TAKES_REVISION, FORM_NUMBER, 0, UINT64_MAX,          \
       NUMBER(min_revision),                                                              \
       HTTP("min-revision", HEAD_CONSENS_MIN_REVISION, TAKES_READING),                    \
@@ -91,20 +92,20 @@ enum option_form { // in msgpack; in HTTP and on the command line
     /* An HTTP list chooses this by its Accept header. */                                \
     X(KEYS, "keys", TAKES_KEYS, FORM_FLAG, 0, 0,                                         \
       BOOL(command.op.listing.keys_only), HTTP("keys", NO_HEADER, TAKES_SINCE),          \
-      CLI("keys", NULL, 0, "omit the values"))                                           \
+      CLI("keys", nullptr, 0, "omit the values"))                                        \
     X(SINCE, "since", TAKES_SINCE, FORM_NUMBER, 0, UINT64_MAX,                           \
       OPTIONAL(watching.since, watching.has_since), HTTP("since", NO_HEADER, 0),         \
       CLI("since", "N", 0, "resume after revision N; 0 starts with all keys.\n"          \
           "Default: the current revision"))                                              \
     X(EXACT, "exact", TAKES_SINCE, FORM_FLAG, 0, 0,                                      \
       BOOL(watching.is_exact), NO_HTTP,                                                  \
-      CLI("exact", NULL, 0, "watch only the key PREFIX"))                                \
+      CLI("exact", nullptr, 0, "watch only the key PREFIX"))                             \
     X(EVERY, "every", TAKES_SINCE, FORM_FLAG, 0, 0,                                      \
       BOOL(watching.is_every), HTTP("every", NO_HEADER, 0),                              \
-      CLI("every", NULL, 0, "exit with 4 if a change is no longer retained"))            \
+      CLI("every", nullptr, 0, "exit with 4 if a change is no longer retained"))         \
     X(LATEST, "latest", TAKES_SINCE, FORM_FLAG, 0, 0,                                    \
       BOOL(watching.is_latest), HTTP("latest", NO_HEADER, 0),                            \
-      CLI("latest", NULL, 0, "when behind, skip to each key's latest value"))            \
+      CLI("latest", nullptr, 0, "when behind, skip to each key's latest value"))         \
     X(SLOT, "slot", TAKES_PART, FORM_NUMBER, 0, UINT64_MAX,                              \
       NUMBER(snapshot_slot), NO_HTTP, NO_CLI)                                            \
     X(OFFSET, "offset", TAKES_PART, FORM_NUMBER, 0, UINT64_MAX,                          \
@@ -119,7 +120,7 @@ enum option_form { // in msgpack; in HTTP and on the command line
       CLI("end", "KEY", 0, "a range: from PREFIX up to, but excluding, KEY"))            \
     X(COUNT_KEYS, "count", TAKES_PAGE | TAKES_PREFIX, FORM_FLAG, 0, 0,                   \
       BOOL(command.op.listing.counts), HTTP("count", NO_HEADER, 0),                      \
-      CLI("count", NULL, 0, "print only the number of keys"))                            \
+      CLI("count", nullptr, 0, "print only the number of keys"))                         \
     X(OWNED_BY, "owned_by", TAKES_PAGE | TAKES_PREFIX, FORM_TEXT, 1, LIMIT_KEY_BYTES,    \
       TEXT(command.op.listing.owner), HTTP("owned-by", NO_HEADER, 0),                    \
       CLI("owned-by", "KEY", 0, "only the keys that KEY owns"))                          \
@@ -136,13 +137,13 @@ enum option_form { // in msgpack; in HTTP and on the command line
       NO_CLI)                                                                            \
     X(PREV_ITEM, "prev_item", TAKES_PREVIOUS, FORM_FLAG, 0, 0,                           \
       BIT(OPERATION_PREV_ITEM), HTTP("prev-item", NO_HEADER, 0),                         \
-      CLI("prev-item", NULL, 0, "print the replaced or deleted items as JSON"))          \
+      CLI("prev-item", nullptr, 0, "print the replaced or deleted items as JSON"))       \
     X(KEEP_VALUE, "keep_value", TAKES_VALUE | TAKES_FLAGS, FORM_FLAG, 0, 0,              \
       BIT(OPERATION_KEEPS_VALUE), HTTP("keep-value", NO_HEADER, 0),                      \
-      CLI("keep-value", NULL, 0, "an existing key keeps its value"))                     \
+      CLI("keep-value", nullptr, 0, "an existing key keeps its value"))                  \
     X(MUST_EXIST, "must_exist", TAKES_VALUE | TAKES_FLAGS, FORM_FLAG, 0, 0,              \
       BIT(OPERATION_MUST_EXIST), HTTP("must-exist", NO_HEADER, 0),                       \
-      CLI("must-exist", NULL, 0, "fail with no_key if the key does not exist"))          \
+      CLI("must-exist", nullptr, 0, "fail with no_key if the key does not exist"))       \
     X(LEASE, "lease", TAKES_LEASE, FORM_NUMBER, 1, UINT64_MAX,                           \
       NUMBER(command.op.lease), NO_HTTP, NO_CLI)                                         \
     X(LONG_KEYS, "long_keys", TAKES_NOTHING, FORM_FLAG, 0, 0,                            \
@@ -155,13 +156,13 @@ enum option_form { // in msgpack; in HTTP and on the command line
     X(LEASES, "leases", TAKES_PAGE | TAKES_PREFIX, FORM_FLAG, 0, 0,                      \
       BOOL(wants_leases), NO_HTTP, NO_CLI)                                               \
     X(USERS, "users", TAKES_KEYS, FORM_FLAG, 0, 0, BOOL(wants_users), NO_HTTP,           \
-      CLI("users", NULL, 0, "also print the user who made each change"))                 \
+      CLI("users", nullptr, 0, "also print the user who made each change"))              \
     X(PARTIAL, "partial", TAKES_SCOPE, FORM_FLAG, 0, 0,                                  \
       BOOL(command.op.scope.is_partial), HTTP("partial", NO_HEADER, 0),                  \
-      CLI("partial", NULL, 0, "allow a prefix that does not end in / or :"))             \
+      CLI("partial", nullptr, 0, "allow a prefix that does not end in / or :"))          \
     X(ALL, "all", TAKES_SCOPE, FORM_FLAG, 0, 0,                                          \
       BOOL(command.op.scope.is_all), HTTP("all", NO_HEADER, 0),                          \
-      CLI("all", NULL, 0, "allow the prefix \"\", which matches all keys, or /"))        \
+      CLI("all", nullptr, 0, "allow the prefix \"\", which matches all keys, or /"))     \
     /* The commands set this unless --force is given. */                                 \
     X(UNDOABLE, "undoable", TAKES_UNDOABLE, FORM_FLAG, 0, 0,                             \
       BOOL(must_be_undoable), HTTP("undoable", NO_HEADER, 0), NO_CLI)                    \
@@ -174,7 +175,7 @@ enum option_form { // in msgpack; in HTTP and on the command line
       BIT(OPERATION_NO_CASCADE), NO_HTTP, NO_CLI)                                        \
     X(BREAK_LOCK, "break_lock", TAKES_FLAGS | TAKES_UNDOABLE, FORM_FLAG, 0, 0,           \
       BIT(OPERATION_BREAKS_LOCK), HTTP("break-lock", NO_HEADER, 0),                      \
-      CLI("break-lock", NULL, 0, "delete even a held lock; needs admin. Its holder\n"    \
+      CLI("break-lock", nullptr, 0, "delete even a held lock; needs admin. Its holder\n" \
           "may go on working beside the next one"))                                      \
     /* Only put takes both groups. */                                                    \
     X(LOCK, "lock", TAKES_TTL | TAKES_LEASE, FORM_FLAG, 0, 0,                            \

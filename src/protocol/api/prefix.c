@@ -24,19 +24,19 @@ const char *prefix_find_refusal(struct key_range range, struct prefix_options op
     const struct cs_view key = range.key;
     if (range.end.bytes > 0) {
         return options.is_all || (has_name(key) && has_name(range.end))
-                   ? NULL
+                   ? nullptr
                    : "a bound of the range is empty or has only separators, as if a "
                      "variable were unset. If that is meant, add the option all (--all)";
     }
     if (!has_name(key)) {
         return options.is_all
-                   ? NULL
+                   ? nullptr
                    : "the prefix is empty or has only separators, as if a variable were "
                      "unset, and may match every key. If that is meant, add the option "
                      "all (--all)";
     }
     if (options.is_partial || is_separator(key.data[key.bytes - 1])) {
-        return NULL;
+        return nullptr;
     }
     return key.data[key.bytes - 1] == '*'
                ? NO_WILDCARD

@@ -3,7 +3,7 @@
 struct cs_view range_common_prefix(struct key_range range)
 {
     const struct cs_view key = range.key;
-    const struct cs_view end = range_is_endless(range) ? view_of(NULL, 0) : range.end;
+    const struct cs_view end = range_is_endless(range) ? view_of(nullptr, 0) : range.end;
     if (range.end.bytes == 0 || (end.bytes > 0 && view_compare(end, key) <= 0)) {
         return key;
     }

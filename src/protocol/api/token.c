@@ -54,8 +54,8 @@ bool token_parse(struct cs_view text, struct token *out_token, struct error *out
 /* False for a repeated pattern, and for one that counts up or down. */
 static bool looks_random(const uint8_t secret[CURVE_KEY_BYTES])
 {
-    bool has_byte[UINT8_MAX + 1] = {0};
-    bool has_step[UINT8_MAX + 1] = {0};
+    bool has_byte[UINT8_MAX + 1] = {};
+    bool has_step[UINT8_MAX + 1] = {};
     uint32_t byte_count = 0;
     uint32_t step_count = 0;
     for (size_t i = 0; i < CURVE_KEY_BYTES; i++) {
@@ -102,8 +102,8 @@ void token_format(const struct token *token, char out_text[TOKEN_TEXT_BYTES])
 struct server_keys server_keys_find(struct cs_view text)
 {
     const struct cs_view label = view_of_text(SERVER_KEY_LABEL);
-    struct server_keys found = {0};
-    struct cs_view line = {0};
+    struct server_keys found = {};
+    struct cs_view line = {};
     while (found.count < SERVER_KEYS_MAX && text_take_part(&text, '\n', &line)) {
         line = trim(line);
         if (view_begins_with(line, label) && line.bytes == label.bytes + KEY_DIGITS &&

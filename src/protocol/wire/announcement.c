@@ -22,7 +22,7 @@ size_t announcement_pack(const struct announcement *announcement,
 
 struct announcement announcement_unpack(struct cs_view value)
 {
-    struct announcement announcement = {0};
+    struct announcement announcement = {};
     (void)text_take_part(&value, ' ', &announcement.etcd);
     (void)text_take_part(&value, ' ', &announcement.inner_etcd);
     (void)text_take_part(&value, ' ', &announcement.inner_client);

@@ -66,7 +66,7 @@ void arguments_put_options(struct writer_map *map,
 
 struct option_value arguments_take_option(struct reader *reader, enum option_id id)
 {
-    struct option_value value = {0};
+    struct option_value value = {};
     switch (option_row_of(id)->form) {
     case FORM_FLAG:
         reader->has_failed = !reader_take_bool(reader) || reader->has_failed;

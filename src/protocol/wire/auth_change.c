@@ -44,6 +44,6 @@ bool auth_change_unpack(struct cs_view value, struct auth_change *out_change)
     change.secret = reader_take_bytes(&reader, LIMIT_KEY_BYTES);
     change.permission = permission_take(&reader);
     bool is_valid = reader_end(&reader) && change.action != 0;
-    *out_change = is_valid ? change : (struct auth_change){0};
+    *out_change = is_valid ? change : (struct auth_change){};
     return is_valid;
 }

@@ -68,7 +68,7 @@ static const struct field REPORT[] = {
 static void pack(const struct field *fields, const void *message, struct cs_buffer *out)
 {
     struct json json = json_open_line(out);
-    for (const struct field *field = fields; field->name != NULL; field++) {
+    for (const struct field *field = fields; field->name != nullptr; field++) {
         const void *at = (const char *)message + field->offset;
         if (field->type == TYPE_TEXT) {
             json_put_text(&json, field->name, at);
@@ -104,10 +104,11 @@ static bool unpack(const struct field *fields, struct cs_view text, void *out)
 {
     json_t *object = in_json_load(text);
     bool is_valid = json_is_object(object);
-    for (const struct field *field = fields; is_valid && field->name != NULL; field++) {
+    for (const struct field *field = fields; is_valid && field->name != nullptr;
+         field++) {
         const json_t *value = json_object_get(object, field->name);
         is_valid =
-            value == NULL || unpack_field(field, value, (char *)out + field->offset);
+            value == nullptr || unpack_field(field, value, (char *)out + field->offset);
     }
     json_decref(object);
     return is_valid;

@@ -166,19 +166,19 @@ void branches_pack(struct cs_buffer *out, const struct branches *branches)
 {
     const struct condition *condition = branches->conditions;
     const struct operation *operation = branches->operations;
-    uint32_t fence_count = branches->fence == NULL ? 0 : 1;
+    uint32_t fence_count = branches->fence == nullptr ? 0 : 1;
     writer_put_array(out, branches->count);
     for (uint32_t i = 0; i < branches->count; i++) {
         const struct guard *guards = branches->guards;
-        writer_put_array(out, BRANCH_FIELDS + (guards != NULL ? 1 : 0));
-        if (guards != NULL) {
+        writer_put_array(out, BRANCH_FIELDS + (guards != nullptr ? 1 : 0));
+        if (guards != nullptr) {
             writer_put_u64(out, 2U * guards[i].branch + (guards[i].holds ? 1 : 0));
         }
         writer_put_array(out, branches->sizes[i].condition_count + fence_count);
         for (uint32_t k = 0; k < branches->sizes[i].condition_count; k++) {
             put_condition(out, condition++);
         }
-        if (branches->fence != NULL) {
+        if (branches->fence != nullptr) {
             put_condition(out, branches->fence);
         }
         writer_put_array(out, branches->sizes[i].operation_count);
@@ -204,7 +204,7 @@ struct unpacking {
 static void fail(struct unpacking *unpacking, const char *reason)
 {
     unpacking->reader.has_failed = true;
-    if (unpacking->reason == NULL) {
+    if (unpacking->reason == nullptr) {
         unpacking->reason = reason;
     }
 }
@@ -223,7 +223,7 @@ static void take_condition(struct unpacking *unpacking)
     struct reader *reader = &unpacking->reader;
     struct condition *condition =
         &unpacking->storage->conditions[unpacking->condition_count];
-    *condition = (struct condition){0};
+    *condition = (struct condition){};
     uint32_t fields = reader_take_array(reader, CONDITION_FIELDS, CONDITION_FIELDS + 1);
     condition->what = (uint32_t)reader_take_u64(reader, UINT32_MAX);
     condition->relation = (uint32_t)reader_take_u64(reader, UINT32_MAX);
@@ -324,7 +324,7 @@ static void take_operation(struct unpacking *unpacking)
     struct reader *reader = &unpacking->reader;
     struct operation *operation =
         &unpacking->storage->operations[unpacking->operation_count];
-    *operation = (struct operation){0};
+    *operation = (struct operation){};
     uint32_t fields = reader_take_array(reader, 1, UINT8_MAX);
     operation->number = (uint32_t)reader_take_u64(reader, UINT32_MAX);
     const struct op_row *row = op_row_of(operation->number);
@@ -400,13 +400,13 @@ bool branches_unpack(struct cs_view bytes,
     *out_branches = (struct branches){
         .count = count,
         .sizes = storage->sizes,
-        .guards = unpacking.has_guards ? storage->guards : NULL,
+        .guards = unpacking.has_guards ? storage->guards : nullptr,
         .conditions = storage->conditions,
         .operations = storage->operations,
         .total = {unpacking.condition_count, unpacking.operation_count}};
     out_branches->level = unpacking.is_unknown ? LEVEL_OWN + 1 : txn_level(out_branches);
     *out_reason =
-        unpacking.reason == NULL
+        unpacking.reason == nullptr
             ? "there are too many conditions or operations, or a value is too large"
             : unpacking.reason;
     return reader_end(&unpacking.reader);

@@ -38,7 +38,7 @@ static inline struct cs_view bundle_open(struct cs_view message)
     return view_begins_with(message, view_of(BUNDLE_MARK, BUNDLE_MARK_BYTES))
                ? view_of(message.data + BUNDLE_MARK_BYTES,
                          message.bytes - BUNDLE_MARK_BYTES)
-               : view_of(NULL, 0);
+               : view_of(nullptr, 0);
 }
 
 /* *rest must not be empty. */

@@ -95,7 +95,7 @@ struct caller caller_take(struct cs_view *message)
 {
     if (message->bytes < HEAD_BYTES || message->data[0] != MARK ||
         (message->data[1] & KIND_MASK) >= CREDENTIAL_KINDS) {
-        return (struct caller){0};
+        return (struct caller){};
     }
     struct caller caller = {.kind = (uint32_t)(message->data[1] & KIND_MASK),
                             .asks_name = (message->data[1] & ASKS_NAME) != 0,
@@ -106,7 +106,7 @@ struct caller caller_take(struct cs_view *message)
         ((message->data[1] & HAS_UNDO) != 0 && !take_undo(&rest, &caller)) ||
         ((message->data[1] & HAS_SCAN) != 0 && !take_scan(&rest, &caller.scan)) ||
         ((message->data[1] & HAS_SOURCE) != 0 && !take_source(&rest, &caller.source))) {
-        return (struct caller){0};
+        return (struct caller){};
     }
     *message = rest;
     return caller;

@@ -235,11 +235,11 @@ static bool open_message(struct cs_view bytes,
     for (uint32_t i = 1; i < count; i++) {
         struct request dropped;
         // cppcheck-suppress uninitvar ; it is only written to
-        struct request *request = storage != NULL ? &storage->requests[i] : &dropped;
+        struct request *request = storage != nullptr ? &storage->requests[i] : &dropped;
         if (!take_request(&reader, request, reason)) {
             return false;
         }
-        if (storage != NULL) {
+        if (storage != nullptr) {
             storage->ends[i] = reader.at;
         }
         is_valid = is_valid && may_share(request);
@@ -275,7 +275,7 @@ struct request *client_message_take(struct client_message *message)
 {
     uint32_t index = message->taken_count++;
     CHECK(index < message->request_count);
-    if (index > 0 && message->storage != NULL) {
+    if (index > 0 && message->storage != nullptr) {
         message->rest.at = message->storage->ends[index];
         return &message->storage->requests[index];
     }
@@ -292,5 +292,5 @@ void client_message_move(struct client_message *message, uint8_t *to)
     size_t bytes = reader_bytes_left(&message->rest);
     memcpy(to, message->rest.bytes.data + message->rest.at, bytes);
     message->rest = reader_over(view_of(to, bytes), false);
-    message->storage = NULL;
+    message->storage = nullptr;
 }

@@ -204,7 +204,7 @@ void key_result_pack(struct cs_buffer *out, const struct key_result *result)
 bool key_result_take(struct cs_view *rest, struct key_result *out_result)
 {
     struct reader reader = reader_over(*rest, false);
-    *out_result = (struct key_result){0};
+    *out_result = (struct key_result){};
     uint32_t fields =
         reader_take_array(&reader, SENT_RESULT_FIELDS, STORED_RESULT_FIELDS + 1);
     struct reader code = reader;
@@ -237,11 +237,11 @@ void key_result_drop_reads(struct key_result *result)
     if (result->status == CS_OK &&
         result->value.bytes + result->owner.bytes > TOUCH_BYTES_MAX) {
         result->has_value = false;
-        result->value = result->owner = view_of(NULL, 0);
+        result->value = result->owner = view_of(nullptr, 0);
         result->has_more_items = true;
     }
     result->has_more_items = result->has_more_items || result->item_count > 0;
-    result->items = view_of(NULL, 0);
+    result->items = view_of(nullptr, 0);
     result->item_count = 0;
 }
 
@@ -546,7 +546,7 @@ static uint64_t *find_number(struct cs_view key, struct response *out)
             return (void *)((char *)out + NUMBERS[i].offset);
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Takes one pair of the info map. */
@@ -554,7 +554,7 @@ static void take_info(struct reader *reader, struct response *out)
 {
     struct cs_view key = reader_take_bytes(reader, SIZE_MAX);
     uint64_t *number = find_number(key, out);
-    if (number != NULL) {
+    if (number != nullptr) {
         *number = reader_take_u64(reader, UINT64_MAX);
     } else if (view_is_text(key, "leader")) {
         out->leader = reader_take_bytes(reader, SIZE_MAX);

@@ -50,7 +50,7 @@ void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *rep
 bool cluster_report_unpack(struct cs_view bytes, struct cluster_report *out_report)
 {
     struct reader reader = reader_over(bytes, true);
-    *out_report = (struct cluster_report){0};
+    *out_report = (struct cluster_report){};
     (void)reader_take_array(&reader, REPORT_FIELDS, REPORT_FIELDS);
     out_report->leader = reader_take_bytes(&reader, SIZE_MAX);
     out_report->decided = reader_take_u64(&reader, UINT64_MAX);

@@ -165,11 +165,11 @@ void command_pack(struct cs_buffer *out, const struct command *command)
 {
     CHECK(is_for_log(command));
     if (command_is_plain(command)) {
-        pack(out, command, view_of(NULL, 0));
+        pack(out, command, view_of(nullptr, 0));
     } else if (command->op.number == OP_TXN) {
         pack(out, command, command->branches);
     } else {
-        struct cs_buffer single = {0};
+        struct cs_buffer single = {};
         pack_single(&single, command);
         pack(out, command, view_of_buffer(&single));
         buffer_fini(&single);
@@ -239,7 +239,7 @@ bool command_unpack(struct reader *reader, struct command *out_command)
     bool has_generation = fields == USER_FIELDS + 1;
     bool has_user =
         (fields == USER_FIELDS || has_generation) && reader_is_at_array(reader);
-    *out_command = (struct command){0};
+    *out_command = (struct command){};
     if (has_user) {
         fields = reader_take_array(reader, 1, COMMAND_FIELDS + SESSION_FIELDS);
     }

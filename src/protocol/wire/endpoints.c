@@ -63,7 +63,7 @@ static void skip_fields(struct reader *reader, uint32_t count, uint32_t known_co
 bool endpoints_report_unpack(struct cs_view bytes, struct endpoints_report *out_report)
 {
     struct reader reader = reader_over(bytes, false);
-    *out_report = (struct endpoints_report){0};
+    *out_report = (struct endpoints_report){};
     uint32_t fields = reader_take_array(&reader, REPORT_FIELDS, FIELDS_MAX);
     out_report->cluster = reader_take_u64(&reader, UINT64_MAX);
     out_report->generation = reader_take_u64(&reader, UINT64_MAX);

@@ -108,12 +108,12 @@ static void add_sample(struct metric *metric,
     }
     text_append(out, metric->name);
     text_append(out, suffix);
-    for (; labels != NULL && labels->name != NULL; labels++) {
+    for (; labels != nullptr && labels->name != nullptr; labels++) {
         text_append(out, separator);
         append_label(out, labels);
         separator = ",";
     }
-    if (bound != NULL) {
+    if (bound != nullptr) {
         text_append(out, separator);
         append_label(out, &le);
         separator = ",";
@@ -145,7 +145,7 @@ static const char *format_us(uint64_t us, char out[NUMBER_BYTES])
 void metric_add(struct metric *metric, const struct metric_label *labels, uint64_t value)
 {
     char number[NUMBER_BYTES];
-    add_sample(metric, "", labels, NULL, format(value, number));
+    add_sample(metric, "", labels, nullptr, format(value, number));
 }
 
 void metric_add_us(struct metric *metric,
@@ -153,7 +153,7 @@ void metric_add_us(struct metric *metric,
                    uint64_t value_us)
 {
     char number[NUMBER_BYTES];
-    add_sample(metric, "", labels, NULL, format_us(value_us, number));
+    add_sample(metric, "", labels, nullptr, format_us(value_us, number));
 }
 
 void metric_add_timings(struct metric *metric,
@@ -171,8 +171,8 @@ void metric_add_timings(struct metric *metric,
                    i < TIMINGS_BOUNDS ? BOUNDS[i].seconds : "+Inf",
                    format(count, number));
     }
-    add_sample(metric, "_sum", labels, NULL, format_us(timings->sum_us, number));
-    add_sample(metric, "_count", labels, NULL, format(count, number));
+    add_sample(metric, "_sum", labels, nullptr, format_us(timings->sum_us, number));
+    add_sample(metric, "_count", labels, nullptr, format(count, number));
 }
 
 void metric_write_gauge(struct cs_buffer *out,
@@ -181,7 +181,7 @@ void metric_write_gauge(struct cs_buffer *out,
                         uint64_t value)
 {
     struct metric metric = metric_of(out, "gauge", name, help);
-    metric_add(&metric, NULL, value);
+    metric_add(&metric, nullptr, value);
 }
 
 void metric_write_counter(struct cs_buffer *out,
@@ -190,7 +190,7 @@ void metric_write_counter(struct cs_buffer *out,
                           uint64_t value)
 {
     struct metric metric = metric_of(out, "counter", name, help);
-    metric_add(&metric, NULL, value);
+    metric_add(&metric, nullptr, value);
 }
 
 void metric_write_untyped(struct cs_buffer *out,
@@ -199,5 +199,5 @@ void metric_write_untyped(struct cs_buffer *out,
                           uint64_t value)
 {
     struct metric metric = metric_of(out, "untyped", name, help);
-    metric_add(&metric, NULL, value);
+    metric_add(&metric, nullptr, value);
 }

@@ -48,7 +48,7 @@ static bool put_value(struct cs_buffer *out, json_t *value, char *out_reason);
 
 static bool put_base64(struct cs_buffer *out, const json_t *digits, char *out_reason)
 {
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     bool is_valid = json_decode_base64(in_json_view(digits), &bytes);
     writer_put_bytes(out, view_of_buffer(&bytes));
     buffer_fini(&bytes);
@@ -64,7 +64,7 @@ static bool put_object(struct cs_buffer *out, json_t *object, char *out_reason)
     }
     writer_put_map(out, json_object_size(object));
     bool is_valid = true;
-    for (void *at = json_object_iter(object); at != NULL && is_valid;
+    for (void *at = json_object_iter(object); at != nullptr && is_valid;
          at = json_object_iter_next(object, at)) {
         const char *key = json_object_iter_key(at);
         writer_put_text(out, key, strlen(key));
@@ -134,11 +134,11 @@ static json_t *load(struct cs_view text,
     } else {
         json_t *value = json_loadb(text.bytes == 0 ? "" : (const char *)text.data,
                                    text.bytes, JSON_ALLOW_NUL | flags, out_error);
-        out_error->line = value != NULL ? 0 : out_error->line;
+        out_error->line = value != nullptr ? 0 : out_error->line;
         return value;
     }
     out_error->line = 0;
-    return NULL;
+    return nullptr;
 }
 
 /* Reports a failure as load() does. */
@@ -151,7 +151,7 @@ static bool parse(struct cs_view text,
 {
     json_t *value = load(text, bounds, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY | flags,
                          out_error, out_reason);
-    if (value == NULL) {
+    if (value == nullptr) {
         return false;
     }
     bool is_valid = put_value(out, value, out_reason);
@@ -206,7 +206,7 @@ bool in_json_read_part(struct cs_view text,
     if (error.line != 0) {
         // The parser quotes the text there, which may be a secret, and the message ends up in logs.
         char *quotation = strstr(error.text, " near '");
-        if (quotation != NULL) {
+        if (quotation != nullptr) {
             *quotation = '\0';
         }
         explain(&error, "", out_reason);
@@ -238,5 +238,5 @@ struct cs_view in_json_view(const json_t *value)
 
 bool in_json_is_text(const json_t *value)
 {
-    return value == NULL || json_is_null(value) || json_is_string(value);
+    return value == nullptr || json_is_null(value) || json_is_string(value);
 }

@@ -68,7 +68,7 @@ bool member_entry_unpack(struct cs_view bytes, struct member_entry *out_entry)
 bool entry_change_unpack(struct cs_view bytes, struct entry_change *out_change)
 {
     struct reader reader = reader_over(bytes, true);
-    *out_change = (struct entry_change){0};
+    *out_change = (struct entry_change){};
     (void)reader_take_array(&reader, CHANGE_FIELDS, CHANGE_FIELDS);
     out_change->kind = (uint32_t)reader_take_u64(&reader, ENTRY_DROP);
     out_change->learners_max = (uint32_t)reader_take_u64(&reader, PAXOS_MEMBERS_MAX);
@@ -117,10 +117,10 @@ static bool is_same_address(struct cs_view left_url, struct cs_view right_url)
 
 bool entry_urls_overlap(struct cs_view left, struct cs_view right)
 {
-    struct cs_view url = {0};
+    struct cs_view url = {};
     while (entry_urls_take(&left, &url)) {
         struct cs_view rest = right;
-        struct cs_view other = {0};
+        struct cs_view other = {};
         while (entry_urls_take(&rest, &other)) {
             if (is_same_address(url, other)) {
                 return true;

@@ -27,7 +27,7 @@ struct home address_book_find_home(const struct address_book *stored,
                                    const struct member_info *own)
 {
     const struct member_info *last = &stored->infos[stored->own_index];
-    struct home home = {0};
+    struct home home = {};
     if (last->boot != 0 && strcmp(last->name, own->name) == 0) {
         home.is_here = strcmp(last->peer, own->peer) == 0;
         home.has_moved = !home.is_here;

@@ -52,15 +52,15 @@ size_t password_pack_prefix(struct cs_view name,
 
 struct cs_view password_take_prefix(struct cs_view *message)
 {
-    struct cs_view password = {0};
+    struct cs_view password = {};
     if (message->bytes < HEAD_BYTES || memcmp(message->data, HEAD, HEAD_BYTES) != 0) {
-        return view_of(NULL, 0);
+        return view_of(nullptr, 0);
     }
     const struct cs_view name = password_unpack(skip(*message, HEAD_BYTES), &password);
     password = text_of(password);
     size_t bytes = HEAD_BYTES + name.bytes + 1 + password.bytes + 1;
     if (name.bytes == 0 || name.bytes > LIMIT_USER_NAME_BYTES || bytes > message->bytes) {
-        return view_of(NULL, 0);
+        return view_of(nullptr, 0);
     }
     *message = skip(*message, bytes);
     return view_of(name.data, name.bytes + 1 + used_bytes_of(password));
@@ -76,9 +76,9 @@ struct cs_view password_unpack(struct cs_view credential, struct cs_view *out_pa
 struct basic_credentials password_read_basic(struct cs_view field,
                                              struct cs_buffer *storage)
 {
-    struct cs_view scheme = {0};
+    struct cs_view scheme = {};
     (void)text_take_part(&field, ' ', &scheme);
-    struct basic_credentials basic = {0};
+    struct basic_credentials basic = {};
     basic.is_valid = text_equals_any_case(scheme, "Basic") &&
                      json_decode_base64(text_trim(field), storage);
     basic.password = view_of_buffer(storage);

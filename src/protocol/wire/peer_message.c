@@ -184,7 +184,7 @@ start_core(struct cs_buffer *out, const struct paxos_message *message, size_t mo
     struct fields header = core_fields_of_header();
     struct fields fields = core_fields_of_type(message->type);
     struct fields rest =
-        kind != WIRE_CORE ? core_fields_of_change(message->type) : (struct fields){0};
+        kind != WIRE_CORE ? core_fields_of_change(message->type) : (struct fields){};
     start_frame(out, kind, 1 + header.count + fields.count + rest.count + more);
     writer_put_u64(out, message->type);
     fields_put(out, header, message);
@@ -241,9 +241,9 @@ static void pack_fields(struct cs_buffer *out,
                         const void *body,
                         const struct cs_view *data)
 {
-    start_frame(out, kind, fields.count + (data != NULL ? 1 : 0));
+    start_frame(out, kind, fields.count + (data != nullptr ? 1 : 0));
     fields_put(out, fields, body);
-    if (data != NULL) {
+    if (data != nullptr) {
         writer_put_bytes(out, *data);
     }
     finish_frame(out);
@@ -282,12 +282,12 @@ static struct fields rank_fields(bool has_refuted)
 /* In a takeover from etcd, founders exchange the positions of their logs to find the best one. */
 void wire_pack_rank(struct cs_buffer *out, const struct wire_rank *rank)
 {
-    pack_fields(out, WIRE_RANK, rank_fields(rank->refuted != 0), rank, NULL);
+    pack_fields(out, WIRE_RANK, rank_fields(rank->refuted != 0), rank, nullptr);
 }
 
 void wire_pack_snapshot_ask(struct cs_buffer *out, const struct wire_snapshot_ask *ask)
 {
-    pack_fields(out, WIRE_SNAPSHOT_ASK, SNAPSHOT_ASK_FIELDS, ask, NULL);
+    pack_fields(out, WIRE_SNAPSHOT_ASK, SNAPSHOT_ASK_FIELDS, ask, nullptr);
 }
 
 void wire_pack_snapshot_part(struct cs_buffer *out, const struct wire_snapshot_part *part)
@@ -311,7 +311,7 @@ void wire_pack_refused(struct cs_buffer *out, const struct wire_refused *refused
 
 void wire_pack_report(struct cs_buffer *out, const struct wire_report *report)
 {
-    pack_fields(out, WIRE_REPORT, REPORT_FIELDS, report, NULL);
+    pack_fields(out, WIRE_REPORT, REPORT_FIELDS, report, nullptr);
 }
 
 /* ---- unpacking: the bytes are untrusted -------------------------------------------- */
@@ -343,7 +343,7 @@ take_entry(struct reader *reader, struct paxos_entry *entry, struct cs_view *pay
     entry->digest.low = reader_take_u64(reader, UINT64_MAX);
     *payload = reader_take_bytes(reader, LIMIT_ENTRY_BYTES);
     entry->payload_bytes = (uint32_t)payload->bytes;
-    entry->chain = (struct paxos_digest){0}; // the core computes it
+    entry->chain = (struct paxos_digest){}; // the core computes it
     if (entry->type != PAXOS_ENTRY_BATCH) {
         reader->has_failed = true;
     }
@@ -409,7 +409,7 @@ unpack_core(struct reader *reader, uint64_t kind, size_t left, struct wire_frame
     struct fields header = core_fields_of_header();
     struct fields fields = core_fields_of_type(message->type);
     struct fields rest =
-        kind != WIRE_CORE ? core_fields_of_change(message->type) : (struct fields){0};
+        kind != WIRE_CORE ? core_fields_of_change(message->type) : (struct fields){};
     size_t fixed = 1 + header.count + fields.count + rest.count + (has_infos ? 1 : 0);
     if (left < fixed || (left - fixed) % ENTRY_FIELDS != 0 ||
         (left - fixed) / ENTRY_FIELDS > LIMIT_MESSAGE_ENTRIES) {

@@ -14,7 +14,7 @@ struct process_memory process_memory_now(void)
     unsigned long long resident_pages = 0;
     uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
     FILE *file = fopen("/proc/self/statm", "re");
-    if (file != NULL) {
+    if (file != nullptr) {
         // NOLINTNEXTLINE(cert-err34-c): the kernel's numbers fit
         if (fscanf(file, "%llu %llu", &virtual_pages, &resident_pages) != 2) {
             virtual_pages = resident_pages = 0;
@@ -45,11 +45,11 @@ static const struct dirent *next_item(DIR *directory)
 
 static void write_files(struct cs_buffer *out)
 {
-    struct rlimit limit = {0};
+    struct rlimit limit = {};
     DIR *directory = opendir("/proc/self/fd");
-    if (directory != NULL) {
+    if (directory != nullptr) {
         uint64_t count = 0;
-        for (const struct dirent *item = next_item(directory); item != NULL;
+        for (const struct dirent *item = next_item(directory); item != nullptr;
              item = next_item(directory)) {
             count += item->d_name[0] != '.';
         }
@@ -70,11 +70,11 @@ static uint64_t us_of(struct timeval time)
 
 static void write_times(struct cs_buffer *out, int64_t started_s)
 {
-    struct rusage usage = {0};
+    struct rusage usage = {};
     struct metric cpu = metric_of(out, "counter", "process_cpu_seconds_total",
                                   "Total user and system CPU time spent in seconds.");
     if (getrusage(RUSAGE_SELF, &usage) == 0) {
-        metric_add_us(&cpu, NULL, us_of(usage.ru_utime) + us_of(usage.ru_stime));
+        metric_add_us(&cpu, nullptr, us_of(usage.ru_utime) + us_of(usage.ru_stime));
     }
     metric_write_gauge(out, "process_start_time_seconds",
                        "Start time of the process since unix epoch in seconds.",
@@ -86,7 +86,7 @@ static void write_refusals(struct cs_buffer *out)
     struct metric refusals = metric_of(out, "counter", "consens_limit_refusals_total",
                                        "Refusals and evictions at a limit, by resource.");
     for (uint32_t i = 0; i < RESOURCES; i++) {
-        const struct metric_label resource[] = {{"resource", limit_name_of(i)}, {0}};
+        const struct metric_label resource[] = {{"resource", limit_name_of(i)}, {}};
         metric_add(&refusals, resource, limit_refusals_of(i));
     }
 }

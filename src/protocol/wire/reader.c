@@ -190,7 +190,7 @@ struct cs_view reader_take_any_bytes(struct reader *reader, size_t max_bytes)
         (void)fail(reader);
     }
     if (reader->has_failed) {
-        return view_of(NULL, 0);
+        return view_of(nullptr, 0);
     }
     struct cs_view view = view_of(reader->bytes.data + reader->at, (size_t)bytes);
     reader->at += view.bytes;
@@ -288,7 +288,7 @@ void reader_skip(struct reader *reader)
 struct cs_view reader_since(const struct reader *reader, size_t from)
 {
     if (reader->has_failed || from > reader->at) {
-        return view_of(NULL, 0);
+        return view_of(nullptr, 0);
     }
     return view_of(reader->bytes.data + from, reader->at - from);
 }

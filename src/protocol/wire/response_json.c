@@ -35,7 +35,7 @@ static void put_item(struct json *json, const struct response_item *item)
 {
     struct cs_view packed = item->previous;
     struct response_item previous;
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     put_fields(json, item);
     if (packed.bytes > 0 && response_item_take(&packed, &previous)) {
         json_open_object(json, "previous");
@@ -65,7 +65,7 @@ void response_json_put_item(struct cs_buffer *out, const struct response_item *i
 void response_json_put_exported(struct cs_buffer *out, const struct response_item *item)
 {
     struct json json = json_over(out);
-    json_open_object(&json, NULL);
+    json_open_object(&json, nullptr);
     put_fields(&json, item);
     if (item->lease != 0) {
         char digits[24];
@@ -136,7 +136,7 @@ bool response_json_put_event(struct cs_buffer *out, const struct response *respo
     if (response->event == WATCH_EVENT_NONE || response->event == WATCH_EVENT_OTHER) {
         return false;
     }
-    json_open_object(&json, NULL);
+    json_open_object(&json, nullptr);
     if (response->event == WATCH_EVENT_CHANGES) {
         put_changes(&json, response);
     } else if (response->event == WATCH_EVENT_SYNC) {

@@ -26,7 +26,7 @@ static bool read_count(const json_t *value, uint64_t max, uint64_t *out)
 static bool respell_address(char caller[BRAKE_CALLER_BYTES])
 {
     char *at = strrchr(caller, '@');
-    char *address = at != NULL ? at + 1 : caller;
+    char *address = at != nullptr ? at + 1 : caller;
     char bare[BRAKE_CALLER_BYTES] = "";
     struct in6_addr parsed;
     const char *start = address + (address[0] == '[');
@@ -48,9 +48,9 @@ bool brake_order_read(struct cs_view json,
                       struct brake_order *out,
                       struct error *out_error)
 {
-    json_t *order = json.bytes <= TOP_JSON_BYTES_MAX ? in_json_load(json) : NULL;
+    json_t *order = json.bytes <= TOP_JSON_BYTES_MAX ? in_json_load(json) : nullptr;
     const struct cs_view caller = in_json_view(json_object_get(order, "caller"));
-    *out = (struct brake_order){0};
+    *out = (struct brake_order){};
     bool is_valid =
         caller.bytes > 0 && caller.bytes < sizeof out->caller && caller.data[0] != '\0' &&
         read_count(json_object_get(order, "seconds"), BRAKE_SECONDS_MAX, &out->seconds) &&
@@ -79,8 +79,8 @@ static uint64_t number_of(const json_t *object, const char *name)
 /* Counts add up, lists of nodes are joined, and the costlier request stays. */
 static void add_row(json_t *sum, json_t *row)
 {
-    const char *name = NULL;
-    json_t *value = NULL;
+    const char *name = nullptr;
+    json_t *value = nullptr;
     json_object_foreach(row, name, value)
     {
         json_t *own = json_object_get(sum, name);
@@ -106,22 +106,22 @@ static uint64_t load_of(const json_t *row)
 static void condense(json_t *rows)
 {
     json_t *sums = json_object();
-    json_t *row = NULL;
+    json_t *row = nullptr;
     size_t index = 0;
     json_array_foreach(rows, index, row)
     {
-        struct error id = {0};
+        struct error id = {};
         const char *caller = json_string_value(json_object_get(row, "caller"));
         (void)error_set(&id, "%u %s", (unsigned)number_of(row, "rate"),
-                        caller != NULL ? caller : "");
-        if (json_object_get(sums, id.text) != NULL) {
+                        caller != nullptr ? caller : "");
+        if (json_object_get(sums, id.text) != nullptr) {
             add_row(json_object_get(sums, id.text), row);
         } else {
             (void)json_object_set_nocheck(sums, id.text, row);
         }
     }
     (void)json_array_clear(rows);
-    const char *id = NULL;
+    const char *id = nullptr;
     json_object_foreach(sums, id, row)
     {
         const uint64_t load = load_of(row);

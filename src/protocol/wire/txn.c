@@ -303,15 +303,15 @@ struct sections { // the offsets of a map's values; 0: absent
 static bool find_sections(struct txn *txn, struct sections *out)
 {
     struct reader *reader = &txn->reader;
-    *out = (struct sections){0};
+    *out = (struct sections){};
     uint32_t pairs = reader_take_map(reader, UINT32_MAX);
     for (uint32_t i = 0; i < pairs; i++) {
         struct cs_view word = reader_take_bytes(reader, WORD_BYTES_MAX);
         size_t *section = view_is_text(word, "if")     ? &out->conditions
                           : view_is_text(word, "then") ? &out->operations
                           : view_is_text(word, "else") ? &out->others
-                                                       : NULL;
-        if (reader->has_failed || section == NULL || *section != 0) {
+                                                       : nullptr;
+        if (reader->has_failed || section == nullptr || *section != 0) {
             return fail(txn,
                         "a txn has \"if\", \"then\" and \"else\", each at most once");
         }

@@ -77,7 +77,7 @@ bool undo_change_take(struct cs_view *rest, struct undo_change *out_change)
 {
     struct reader reader = reader_over(*rest, false);
     struct operation *write = &out_change->write;
-    *out_change = (struct undo_change){0};
+    *out_change = (struct undo_change){};
     (void)reader_take_array(&reader, CHANGE_FIELDS, CHANGE_FIELDS);
     out_change->action = (enum undo_action)reader_take_u64(&reader, UNDO_ACTIONS - 1);
     write->key = reader_take_bytes(&reader, LIMIT_KEY_BYTES);

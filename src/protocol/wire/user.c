@@ -61,7 +61,7 @@ static bool is_simple_name(struct cs_view name)
     for (size_t i = 1; is_valid && i < name.bytes; i++) {
         uint8_t byte = name.data[i];
         is_valid =
-            is_alphanumeric(byte) || (byte != '\0' && strchr("._@-", byte) != NULL);
+            is_alphanumeric(byte) || (byte != '\0' && strchr("._@-", byte) != nullptr);
     }
     return is_valid;
 }
@@ -439,7 +439,7 @@ bool user_unpack_request(const struct operation *operation,
 uint32_t user_level(struct cs_view value)
 {
     uint32_t given = 0;
-    struct user user = {0};
+    struct user user = {};
     struct error ignored;
     (void)take_fields(value, OF_VALUE | OF_CLUSTER, &given, &user, &ignored);
     if (given >> FIELD_TTL != 0) {
@@ -461,7 +461,7 @@ static void put_prefixes(struct json *json, const struct user *user, enum field 
     json_open_array(json, WORDS[field]);
     for (uint32_t i = 0; i < user->grant_count; i++) {
         if (user->grants[i].may_write == (field == FIELD_WRITE)) {
-            json_put_bytes(json, NULL, user->grants[i].prefix);
+            json_put_bytes(json, nullptr, user->grants[i].prefix);
         }
     }
     json_close_array(json);
@@ -491,7 +491,7 @@ void user_put_terms(struct json *json, const struct user *user)
 
 void user_put_json(struct json *json, const struct user *user)
 {
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     user_put_terms(json, user);
     json_close_object(json);
 }

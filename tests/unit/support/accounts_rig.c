@@ -30,7 +30,8 @@ void accounts_run(uint64_t ms)
 const struct nodes_answer *
 accounts_await(uint64_t ticket, enum cs_status status, const char *text)
 {
-    for (int i = 0; i < AWAIT_MS && nodes_answer_to(secure.nodes, ticket) == NULL; i++) {
+    for (int i = 0; i < AWAIT_MS && nodes_answer_to(secure.nodes, ticket) == nullptr;
+         i++) {
         accounts_run(1);
     }
     return secure_await(ticket, status, text);
@@ -38,7 +39,7 @@ accounts_await(uint64_t ticket, enum cs_status status, const char *text)
 
 struct request accounts_request(struct caller caller, uint32_t operation, const char *key)
 {
-    struct request request = secure_request(NULL, operation, key);
+    struct request request = secure_request(nullptr, operation, key);
     request.caller = caller;
     return request;
 }
@@ -46,7 +47,7 @@ struct request accounts_request(struct caller caller, uint32_t operation, const 
 struct request accounts_change_request(struct caller caller, struct auth_change change)
 {
     struct request request = accounts_request(caller, OP_AUTH_CHANGE, "");
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     auth_change_pack(&value, &change);
     request.command.op.value = keep(view_of_buffer(&value));
     buffer_fini(&value);
@@ -55,7 +56,7 @@ struct request accounts_change_request(struct caller caller, struct auth_change 
 
 struct request accounts_login_request(const char *name, const char *password)
 {
-    struct request request = secure_request(NULL, OP_LOGIN, name);
+    struct request request = secure_request(nullptr, OP_LOGIN, name);
     request.command.op.value = view_of_text(password);
     return request;
 }
@@ -82,8 +83,9 @@ static void change_as_root(struct auth_change change)
 
 void accounts_change(uint32_t action, const char *user, const char *role)
 {
-    struct auth_change change = {action, .user = view_of_text(user != NULL ? user : ""),
-                                 .role = view_of_text(role != NULL ? role : "")};
+    struct auth_change change = {action,
+                                 .user = view_of_text(user != nullptr ? user : ""),
+                                 .role = view_of_text(role != nullptr ? role : "")};
     if (action == AUTH_USER_ADD) {
         change.secret_kind = SECRET_PASSWORD;
         change.secret = change.user;
@@ -110,15 +112,15 @@ int accounts_setup(void **state)
     (void)secure_setup(state);
     secure_set_mode(SERVICE_OPEN, false);
     arena_bytes = 0;
-    accounts_root = (struct caller){0};
+    accounts_root = (struct caller){};
     fake_bcrypt_attach(secure.nodes, ACCOUNTS_JOB_MS);
-    accounts_change(AUTH_USER_ADD, "root", NULL);
+    accounts_change(AUTH_USER_ADD, "root", nullptr);
     accounts_change(AUTH_USER_GRANT, "root", "root");
-    accounts_change(AUTH_USER_ADD, "pg", NULL);
-    accounts_change(AUTH_ROLE_ADD, NULL, "pg");
+    accounts_change(AUTH_USER_ADD, "pg", nullptr);
+    accounts_change(AUTH_ROLE_ADD, nullptr, "pg");
     accounts_permit(AUTH_ROLE_GRANT, "pg", "pg/", "pg0");
     accounts_change(AUTH_USER_GRANT, "pg", "pg");
-    accounts_change(AUTH_ENABLE, NULL, NULL);
+    accounts_change(AUTH_ENABLE, nullptr, nullptr);
     accounts_root = accounts_log_in("root", "root");
     accounts_run(200);
     fake_bcrypt_job_count = 0;

@@ -69,8 +69,8 @@ static inline bool is_hash_of(struct cs_view hash, struct cs_view text)
     struct error error;
     uint8_t wanted[CREDENTIAL_BYTES];
     assert_true(token_parse(text, &token, &error));
-    assert_true(
-        EVP_Digest(token.secret, sizeof token.secret, wanted, NULL, EVP_sha256(), NULL));
+    assert_true(EVP_Digest(token.secret, sizeof token.secret, wanted, nullptr,
+                           EVP_sha256(), nullptr));
     return view_compare(hash, view_of(wanted, sizeof wanted)) == 0;
 }
 
@@ -141,7 +141,7 @@ static inline int set_up(void **state)
 {
     (void)state;
     buffer_fini(&engine.value);
-    engine = (struct script){0};
+    engine = (struct script){};
     set_mode(SETTINGS_SECURE);
     atomic_store(&progress.is_over, true);
     next = (struct http_request){.fields = fields,
@@ -223,8 +223,8 @@ static inline void expect_calls_by_ann(uint32_t operation, uint32_t count)
 static inline int open_node(void **state)
 {
     (void)state;
-    rest = rest_new(NULL, &settings, "v", &progress);
-    driver.session = rest_handler.open(rest, -1, NULL);
+    rest = rest_new(nullptr, &settings, "v", &progress);
+    driver.session = rest_handler.open(rest, -1, nullptr);
     return 0;
 }
 

@@ -61,7 +61,7 @@ static void pack_node(const struct bolt_node *node, bool is_leaf, struct cs_buff
 static uint64_t
 write_node(struct bolt_file *file, const struct bolt_node *node, bool is_leaf)
 {
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     uint64_t page = file->page_count;
     pack_node(node, is_leaf, &bytes);
     uint32_t further = (uint32_t)((bytes.bytes - 1) / file->page_bytes);
@@ -77,7 +77,7 @@ static void clear(struct bolt_node *node)
 {
     buffer_fini(&node->elements);
     buffer_fini(&node->data);
-    *node = (struct bolt_node){0};
+    *node = (struct bolt_node){};
 }
 
 /* Moves a node into its parent, which must have room. */
@@ -94,7 +94,7 @@ static void flush(struct bolt_file *file, uint32_t level)
 
 static void close_bucket(struct bolt_file *file)
 {
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     uint8_t *head = memset(buffer_extend(&value, 16), 0, 16);
     for (uint32_t level = 0; level < file->height; level++) {
         if (count_of(&file->levels[level]) > 0) {
@@ -124,7 +124,7 @@ struct bolt_file bolt_file_begin(int descriptor, uint32_t page_bytes)
 
 void bolt_file_open_bucket(struct bolt_file *file, const char *name)
 {
-    if (file->bucket != NULL) {
+    if (file->bucket != nullptr) {
         close_bucket(file);
     }
     file->bucket = name;
@@ -147,7 +147,7 @@ void bolt_file_add(struct bolt_file *file, struct cs_view key, struct cs_view va
 
 uint64_t bolt_file_end(struct bolt_file *file)
 {
-    bolt_file_open_bucket(file, NULL);
+    bolt_file_open_bucket(file, nullptr);
     uint64_t root = write_node(file, &file->buckets, true);
     clear(&file->buckets);
     for (uint64_t page = 0; page < 2; page++) {
@@ -171,13 +171,13 @@ uint64_t bolt_file_append_hash(const struct bolt_file *file)
     static uint8_t block[64 * 1024];
     uint64_t at = 0;
     EVP_MD_CTX *hash = EVP_MD_CTX_new();
-    CHECK(hash != NULL && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1);
+    CHECK(hash != nullptr && EVP_DigestInit_ex(hash, EVP_sha256(), nullptr) == 1);
     for (ssize_t count;
          (count = pread(file->descriptor, block, sizeof block, (off_t)at)) > 0;) {
         CHECK(EVP_DigestUpdate(hash, block, (size_t)count) == 1);
         at += (uint64_t)count;
     }
-    CHECK(EVP_DigestFinal_ex(hash, block, NULL) == 1);
+    CHECK(EVP_DigestFinal_ex(hash, block, nullptr) == 1);
     EVP_MD_CTX_free(hash);
     write_at(file, view_of(block, ETCD_HASH_BYTES), at);
     return at + ETCD_HASH_BYTES;
@@ -212,7 +212,7 @@ add_change(struct bolt_file *file, struct cs_buffer *message, bool is_deletion)
 
 void bolt_file_put(struct bolt_file *file, struct bolt_put put)
 {
-    struct cs_buffer message = {0};
+    struct cs_buffer message = {};
     put_text(&message, 1, view_of_text(put.key));
     put_number(&message, 2, put.created != 0 ? put.created : file->revision);
     put_number(&message, 3, file->revision);
@@ -224,20 +224,20 @@ void bolt_file_put(struct bolt_file *file, struct bolt_put put)
 
 void bolt_file_delete(struct bolt_file *file, const char *key)
 {
-    struct cs_buffer message = {0};
+    struct cs_buffer message = {};
     put_text(&message, 1, view_of_text(key));
     add_change(file, &message, true);
 }
 
 void bolt_file_bump(struct bolt_file *file)
 {
-    struct cs_buffer nothing = {0};
+    struct cs_buffer nothing = {};
     add_change(file, &nothing, false);
 }
 
 void bolt_file_lease(struct bolt_file *file, uint64_t id, int64_t ttl_s, int64_t left_s)
 {
-    struct cs_buffer message = {0};
+    struct cs_buffer message = {};
     uint8_t key[8];
     store_big_u64(key, id);
     put_number(&message, 1, id);

@@ -8,7 +8,7 @@
 static void check_piece(struct boundaries *seen, const Pb__RangeResponse *piece)
 {
     assert_false(seen->has_header);
-    seen->has_header = piece->header != NULL;
+    seen->has_header = piece->header != nullptr;
     assert_true(piece->n_kvs > 0 || (seen->has_header && !seen->has_pairs));
     assert_true(seen->has_header || (piece->count == 0 && !piece->more));
     seen->has_pairs = piece->n_kvs > 0;

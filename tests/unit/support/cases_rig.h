@@ -32,7 +32,7 @@ cases_rig_apply(struct kv *kv, const struct operation *operations, uint32_t coun
     const struct branches branches = {.count = 1,
                                       .sizes = &size,
                                       .operations = operations};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer bytes = {};
     struct response response;
     branches_pack(&bytes, &branches);
     const struct command command = {.op.number = OP_TXN,

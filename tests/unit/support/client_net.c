@@ -15,7 +15,7 @@ enum {
 static struct cs_buffer *push(struct net_queue *queue)
 {
     struct net_message *message = calloc(1, sizeof *message);
-    CHECK(message != NULL);
+    CHECK(message != nullptr);
     STAILQ_INSERT_TAIL(queue, message, links);
     return &message->bytes;
 }
@@ -72,7 +72,7 @@ send_reply(struct client_net *net, struct net_try *try, const struct response *r
                      op_row_of(try->operation)->has_value && try->operation != OP_WATCH;
     struct response answer = *reply;
     answer.id = try->id;
-    answer.leader = view_of(NULL, 0);
+    answer.leader = view_of(nullptr, 0);
     answer.result.has_value = has_value || reply->result.has_value || reply->is_list;
     if (!is_connected(net, try)) {
         return;
@@ -152,7 +152,7 @@ static void take_request(struct client_net *net, uint32_t seat)
     struct client_message message;
     struct request request;
     const char *reason = "";
-    CHECK(client_message_open(view_of_buffer(&bytes), NULL, &message, &reason));
+    CHECK(client_message_open(view_of_buffer(&bytes), nullptr, &message, &reason));
     uint32_t first = net->try_count;
     while (message.taken_count < message.request_count) {
         request = *client_message_take(&message);
@@ -200,7 +200,7 @@ static bool passes(void *context, const struct nodes_frame *frame)
 struct client_net *net_new(uint32_t count, uint64_t seed)
 {
     struct client_net *net = calloc(1, sizeof *net);
-    CHECK(net != NULL);
+    CHECK(net != nullptr);
     net->seed = seed;
     net->nodes = nodes_new(count);
     net->nodes->context = net;
@@ -227,7 +227,7 @@ void net_destroy(struct client_net **net)
     }
     nodes_free(&(*net)->nodes);
     free(*net);
-    *net = NULL;
+    *net = nullptr;
 }
 
 void net_step(struct client_net *net)
@@ -249,7 +249,7 @@ void net_set_fault(struct client_net *net, uint32_t seat, enum net_fault fault)
     node->fault = fault;
     node->fault_ms = net->nodes->now_ms;
     net->nodes->node[seat].replica =
-        fault == NET_HUNG || fault == NET_DOWN ? NULL : node->replica;
+        fault == NET_HUNG || fault == NET_DOWN ? nullptr : node->replica;
 }
 
 void net_create(struct client_net *net, uint32_t seat, const char *key, const char *value)

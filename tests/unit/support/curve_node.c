@@ -32,7 +32,7 @@ static bool answer_zap(struct curve_node *node)
         }
     }
     while (atomic_load(&node->zap_status) == CURVE_NODE_DEFERS) {
-        (void)poll(NULL, 0, 1);
+        (void)poll(nullptr, 0, 1);
     }
     bool is_known = memcmp(frames[ZAP_KEY], node->admitted, CURVE_KEY_BYTES) == 0;
     (void)snprintf(status, sizeof status, "%d",
@@ -51,7 +51,7 @@ static void *serve_zap(void *context)
     while (answer_zap(node)) {
     }
     (void)zmq_close(node->zap);
-    return NULL;
+    return nullptr;
 }
 
 void curve_node_open(struct curve_node *node,
@@ -70,7 +70,7 @@ void curve_node_open(struct curve_node *node,
     node->zap = zmq_socket(fake->context, ZMQ_REP);
     socket_set(node->zap, ZMQ_LINGER, 0);
     CHECK(zmq_bind(node->zap, "inproc://zeromq.zap.01") == 0);
-    CHECK(pthread_create(&node->thread, NULL, serve_zap, node) == 0);
+    CHECK(pthread_create(&node->thread, nullptr, serve_zap, node) == 0);
     fake->router = zmq_socket(fake->context, ZMQ_ROUTER);
     socket_set(fake->router, ZMQ_LINGER, 0);
     socket_set(fake->router, ZMQ_CURVE_SERVER, 1);
@@ -82,10 +82,10 @@ void curve_node_open(struct curve_node *node,
 
 void curve_node_close(struct curve_node *node)
 {
-    if (node->fake.router != NULL) {
+    if (node->fake.router != nullptr) {
         atomic_store(&node->zap_status, 500); // ends a deferral
         fake_node_close(&node->fake);
-        CHECK(pthread_join(node->thread, NULL) == 0);
+        CHECK(pthread_join(node->thread, nullptr) == 0);
     }
 }
 
@@ -94,7 +94,7 @@ void curve_node_write_ca(const char *name, uint8_t first, uint8_t second)
     const struct secrets secrets = {
         .count = second != 0 ? 2 : 1,
         .lines = {curve_node_secret(first), curve_node_secret(second)}};
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     authority_append_file(&secrets, &text);
     scratch_write_bytes(name, text.data, text.bytes);
     buffer_fini(&text);

@@ -32,7 +32,7 @@ identify(void *context, const struct caller *caller, uint64_t *mark)
 {
     struct curve_rig *rig = context;
     int user = find_user(rig, caller);
-    rig->judged_count += mark != NULL;
+    rig->judged_count += mark != nullptr;
     return user >= 0 ? rig->verdicts[user] : ZAP_REFUSE;
 }
 
@@ -68,9 +68,9 @@ static struct curve_pair pair_of(int number)
 
 static struct curve_rig *open_rig(bool is_curve)
 {
-    seam_catch_listen(NULL); // links its recv(), for which a sanitizer has a stand-in
+    seam_catch_listen(nullptr); // links its recv(), for which a sanitizer has a stand-in
     struct curve_rig *rig = calloc(1, sizeof *rig);
-    struct error error = {0};
+    struct error error = {};
     assert_non_null(rig);
     (void)signal(SIGPIPE, SIG_IGN);
     rig->context = zmq_ctx_new();
@@ -90,7 +90,7 @@ static struct curve_rig *open_rig(bool is_curve)
     struct router_settings settings = {.number = ROUTERS_MAX - 1,
                                        .endpoint = rig->endpoint,
                                        .value_bytes_max = LIMIT_VALUE_BYTES,
-                                       .curve = {.zap = is_curve ? rig->zap : NULL,
+                                       .curve = {.zap = is_curve ? rig->zap : nullptr,
                                                  .port = CURVE_PORT_CLIENT,
                                                  .handler = rig->handler}};
     memcpy(settings.curve.secret_key, rig->server.secret_key, CURVE_KEY_BYTES);
@@ -130,7 +130,7 @@ int curve_rig_close(void **state)
 
 void curve_rig_turn(struct curve_rig *rig)
 {
-    (void)poll(NULL, 0, 1);
+    (void)poll(nullptr, 0, 1);
     uint64_t now_ms = clock_now_ms() + rig->skipped_ms;
     router_read_monitor(rig->router, &rig->handler);
     zap_receive(rig->zap, now_ms);
@@ -187,7 +187,7 @@ void curve_rig_hang_up(struct curve_rig *rig, void *socket)
         }
     }
     // A monitor without its reader would block the I/O thread.
-    (void)zmq_socket_monitor(socket, NULL, 0);
+    (void)zmq_socket_monitor(socket, nullptr, 0);
     (void)zmq_close(socket);
 }
 

@@ -51,14 +51,14 @@ static void publish_revision(void)
     const struct replica *replica =
         etcd_rig.nodes->node[seat_of(view_of_text(etcd_rig.caller.address))].replica;
     atomic_store(&etcd_rig.progress.revision,
-                 replica != NULL ? kv_revision(replica_state(replica)) : 0);
+                 replica != nullptr ? kv_revision(replica_state(replica)) : 0);
 }
 
 static void take(void *context, uint64_t client, struct request *request)
 {
     (void)context;
     etcd_rig.request_count += request->command.op.number != OP_CANCEL ? 1 : 0;
-    if (etcd_rig.on_request != NULL) {
+    if (etcd_rig.on_request != nullptr) {
         etcd_rig.on_request(request);
     }
     uint32_t chosen = seat_of(request->caller.address);
@@ -66,7 +66,7 @@ static void take(void *context, uint64_t client, struct request *request)
                      request->caller.undo_step == UNDO_NONE; // it has no address
     for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
         struct nodes_node *node = &etcd_rig.nodes->node[seat];
-        if (seat == chosen || (is_cancel && node->replica != NULL)) {
+        if (seat == chosen || (is_cancel && node->replica != nullptr)) {
             service_on_request(node->service, client, request, etcd_rig.nodes->now_ms);
         }
     }
@@ -111,14 +111,14 @@ void etcd_rig_run(uint64_t ms)
     for (uint64_t i = 0; i < ms; i++) {
         receive_requests();
         fake_bcrypt_run(etcd_rig.nodes, 1);
-        for (mux.may_have_input = mux.socket != NULL; mux.may_have_input;) {
+        for (mux.may_have_input = mux.socket != nullptr; mux.may_have_input;) {
             mux_socket_receive(&mux);
         }
         for (struct etcd_rig_call *call = calls; call < calls + OPEN_CALLS_MAX; call++) {
-            if (call->call != NULL) {
+            if (call->call != nullptr) {
                 etcd_call_resume(call->call);
             }
-            while (call->link != NULL && !call->is_stalled &&
+            while (call->link != nullptr && !call->is_stalled &&
                    etcd_link_receive(call->link)) {
             }
         }
@@ -131,7 +131,7 @@ bool etcd_rig_is_idle(void)
     receive_requests();
     for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
         const struct service *service = etcd_rig.nodes->node[seat].service;
-        if (service != NULL &&
+        if (service != nullptr &&
             service->responder.waiters.count + service->undo.count > 0) {
             return false;
         }
@@ -300,7 +300,7 @@ put_element(struct cs_buffer *out, const ProtobufCFieldDescriptor *field, const 
 static size_t count_elements(const ProtobufCMessage *message,
                              const ProtobufCFieldDescriptor *field)
 {
-    static const uint8_t ZEROS[sizeof(int64_t)] = {0};
+    static const uint8_t ZEROS[sizeof(int64_t)] = {};
     const void *at = (const uint8_t *)message + field->offset;
     const void *quantifier = (const uint8_t *)message + field->quantifier_offset;
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
@@ -354,11 +354,11 @@ static void note_message(struct etcd_sink *sink, const ProtobufCMessage *message
         buffer_append(out, sink->tail.data, sink->tail.bytes);
     } else if (sink->tail.bytes > 0) {
         ProtobufCMessage *tail = protobuf_c_message_unpack(
-            message->descriptor, NULL, sink->tail.bytes, sink->tail.data);
+            message->descriptor, nullptr, sink->tail.bytes, sink->tail.data);
         assert_non_null(tail);
         put(out, " ");
         put_fields(out, tail);
-        protobuf_c_message_free_unpacked(tail, NULL);
+        protobuf_c_message_free_unpacked(tail, nullptr);
     }
 }
 
@@ -386,10 +386,10 @@ static void note_parts(struct etcd_rig_call *call)
                                                      : &pb__range_response__descriptor;
     assert_int_equal(call->parts.bytes, call->announced_bytes);
     ProtobufCMessage *message =
-        protobuf_c_message_unpack(type, NULL, call->parts.bytes, call->parts.data);
+        protobuf_c_message_unpack(type, nullptr, call->parts.bytes, call->parts.data);
     assert_non_null(message);
     note_message(&call->sink, message);
-    protobuf_c_message_free_unpacked(message, NULL);
+    protobuf_c_message_free_unpacked(message, nullptr);
 }
 
 static void note_end(struct etcd_sink *sink, enum etcd_code code, const char *text)
@@ -413,14 +413,14 @@ struct etcd_rig_call *etcd_rig_open(const char *path)
 {
     char json_path[64];
     struct etcd_rig_call *call = calls;
-    while (call->link != NULL) {
+    while (call->link != nullptr) {
         call++;
         assert_true(call < calls + OPEN_CALLS_MAX);
     }
     (void)snprintf(json_path, sizeof json_path, "/v3%s", path);
     const struct etcd_method *method = etcd_method_of_json(view_of_text(json_path));
-    method = method != NULL ? method : etcd_method_of_grpc(view_of_text(path));
-    CHECK(method != NULL);
+    method = method != nullptr ? method : etcd_method_of_grpc(view_of_text(path));
+    CHECK(method != nullptr);
     *call = (struct etcd_rig_call){.sink = {.send = note_message,
                                             .announce = announce,
                                             .extend = extend,
@@ -428,11 +428,11 @@ struct etcd_rig_call *etcd_rig_open(const char *path)
                                             .end = note_end},
                                    .method = method};
     if (method->is_lasting) {
-        mux_stream_open(&call->mux_stream, &mux, ignore_wake, NULL);
+        mux_stream_open(&call->mux_stream, &mux, ignore_wake, nullptr);
     }
     call->link = method->is_lasting
                      ? etcd_link_open_stream(etcd_rig.etcd, &call->mux_stream)
-                     : etcd_link_open(etcd_rig.etcd, -1, NULL);
+                     : etcd_link_open(etcd_rig.etcd, -1, nullptr);
     assert_non_null(call->link);
     call->call = etcd_call_open(call->link, method, &etcd_rig.caller, &call->sink);
     return call;
@@ -441,7 +441,7 @@ struct etcd_rig_call *etcd_rig_open(const char *path)
 /* Appends the bytes up to '>' as a JSON string, and returns their number. */
 static size_t put_base64(struct cs_buffer *out, const char *text)
 {
-    struct cs_buffer plain = {0};
+    struct cs_buffer plain = {};
     size_t bytes = strcspn(text, ">");
     for (size_t i = 0; i < bytes; i++) {
         buffer_append(&plain, text[i] == '^' ? "" : &text[i], 1);
@@ -457,7 +457,7 @@ static size_t put_base64(struct cs_buffer *out, const char *text)
 
 void etcd_rig_send(struct etcd_rig_call *call, const char *request)
 {
-    struct cs_buffer json = {0};
+    struct cs_buffer json = {};
     for (const char *at = request; *at != '\0'; at++) {
         if (*at == '<') {
             at += put_base64(&json, at + 1) + 1;
@@ -465,13 +465,13 @@ void etcd_rig_send(struct etcd_rig_call *call, const char *request)
             buffer_append(&json, *at == '\'' ? "\"" : at, 1);
         }
     }
-    struct arena arena = {0};
+    struct arena arena = {};
     struct error error;
     struct cs_view text = view_of_buffer(&json);
     ProtobufCMessage *message =
         json_take_message(call->method->request, &text, &arena, &error);
     buffer_fini(&json);
-    if (message == NULL) {
+    if (message == nullptr) {
         fail_msg("%s: %s", request, error.text);
     }
     publish_revision();

@@ -54,14 +54,14 @@ static inline void put_control(uint8_t type, uint32_t id, uint32_t number)
 static inline void put_header(uint32_t id, const char *path, const char *more)
 {
     char text[8192];
-    struct cs_buffer block = {0};
+    struct cs_buffer block = {};
     (void)snprintf(
         text, sizeof text,
         ":method=POST,:authority=http://a:1,:path=%s,content-type=application/grpc,%s",
         path, more);
     struct cs_view rest = view_of_text(text);
-    struct cs_view value = {0};
-    struct cs_view name = {0};
+    struct cs_view value = {};
+    struct cs_view name = {};
     while (text_take_part(&rest, ',', &value) && text_take_part(&value, '=', &name)) {
         put_number(&block, name.bytes, 2); // a literal without indexing
         buffer_append(&block, name.data, name.bytes);
@@ -161,7 +161,7 @@ static inline void send_unread(void)
 {
     session_receive(&session, view_of_buffer(&frames));
     frames.bytes = 0;
-    rig_settle(&session, NULL);
+    rig_settle(&session, nullptr);
 }
 
 static inline const char *talk(void)
@@ -202,9 +202,9 @@ static inline int set_up(void **state)
 static inline int tear_down(void **state)
 {
     (void)state;
-    if (session.thread_state != NULL) {
+    if (session.thread_state != nullptr) {
         rig_fini(&session);
-        session.thread_state = NULL;
+        session.thread_state = nullptr;
     }
     nghttp2_hd_inflate_del(inflater);
     frames.bytes = 0;

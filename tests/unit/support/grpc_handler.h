@@ -151,12 +151,12 @@ static const struct http_reply *json_respond(void *state)
     *reply = (struct http_reply){.status = 200,
                                  .content_fields = "Content-Type: a/b\r\n",
                                  .is_stranger = !exchange->is_known};
-    if (request->refusal != NULL) {
+    if (request->refusal != nullptr) {
         reply->status = status_http(request->refusal->status);
     } else if (!exchange->is_known && !view_is_text(request->path, "/health")) {
         reply->status = 401;
     } else if (json_waits(exchange, fake_json.is_held)) {
-        return NULL;
+        return nullptr;
     } else if (view_is_text(request->path, "/stream")) {
         reply->stream = source_open();
     } else {

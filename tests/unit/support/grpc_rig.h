@@ -76,7 +76,7 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
             return &METHODS[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 void etcd_count_start(struct etcd *etcd, const struct etcd_method *method)
@@ -107,7 +107,7 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
 {
     (void)etcd, (void)poll, (void)event_data;
     struct etcd_link *link = calloc(1, sizeof *link);
-    CHECK(link != NULL);
+    CHECK(link != nullptr);
     TAILQ_INIT(&link->calls);
     fake.link_count++;
     return link;
@@ -124,7 +124,7 @@ void etcd_link_close(struct etcd_link **link)
 {
     CHECK(TAILQ_EMPTY(&(*link)->calls));
     free(*link);
-    *link = NULL;
+    *link = nullptr;
     fake.link_count--;
 }
 
@@ -139,8 +139,9 @@ static void fake_respond(struct etcd_call *call)
     static uint8_t zeros[RIG_VALUE_BYTES];
     call->is_asked = false;
     call->is_trusted = call->is_good;
-    call->sink->refusal = call->is_expired && call->method->is_lasting ? "expired" : NULL;
-    if (!call->is_good && call->sink->refusal == NULL) {
+    call->sink->refusal =
+        call->is_expired && call->method->is_lasting ? "expired" : nullptr;
+    if (!call->is_good && call->sink->refusal == nullptr) {
         fake_end(call, ETCD_UNAUTHENTICATED, " 100% bad\n");
     } else if (fake.part_count > 0) {
         fake.part_count--;
@@ -160,7 +161,7 @@ static void fake_respond(struct etcd_call *call)
 
 bool etcd_link_receive(struct etcd_link *link)
 {
-    struct etcd_call *call = NULL;
+    struct etcd_call *call = nullptr;
     TAILQ_FOREACH(call, &link->calls, links)
     {
         if (!fake.is_held && !call->has_ended &&
@@ -178,8 +179,8 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
                                  struct etcd_sink *sink)
 {
     struct etcd_call *call = malloc(sizeof *call);
-    CHECK(call != NULL && (method->is_lasting || !link->is_lasting));
-    sink->refusal = NULL;
+    CHECK(call != nullptr && (method->is_lasting || !link->is_lasting));
+    sink->refusal = nullptr;
     *call = (struct etcd_call){.link = link,
                                .method = method,
                                .sink = sink,
@@ -200,7 +201,7 @@ void etcd_call_receive(struct etcd_call *call,
     const Pb__PutRequest *put = (const Pb__PutRequest *)request;
     CHECK(wire_bytes <= LIMIT_GRPC_MESSAGE_BYTES && !etcd_call_is_busy(call));
     CHECK(call->method->is_lasting == call->link->is_lasting ||
-          call->sink->refusal != NULL);
+          call->sink->refusal != nullptr);
     CHECK(call->method->takes_stream || call->request_count == 0);
     call->value_bytes =
         (put->lease != 0 ? (size_t)put->lease : put->value.len) % RIG_VALUE_BYTES;
@@ -258,12 +259,12 @@ void etcd_call_authenticate(struct etcd_call *call)
 
 void etcd_call_close(struct etcd_call **call)
 {
-    if (*call == NULL) {
+    if (*call == nullptr) {
         return;
     }
     TAILQ_REMOVE(&(*call)->link->calls, *call, links);
     free(*call);
-    *call = NULL;
+    *call = nullptr;
     fake.call_count--;
 }
 
@@ -280,7 +281,7 @@ static void rig_settle(struct grpc_session *session, struct cs_buffer *out)
     do {
         thread_state_advance(session->thread_state);
         state_mark_clean(session);
-        if (out != NULL) {
+        if (out != nullptr) {
             session_send(session, out, SIZE_MAX);
         }
         session_count(session, 0);

@@ -10,10 +10,10 @@
 static const char *encode(struct cs_buffer *out, const char *text)
 {
     while (*text != '\0' && *text != '}') {
-        char *after = NULL;
+        char *after = nullptr;
         uint64_t field = strtoull(text, &after, 10);
         if (after[0] == '{') {
-            struct cs_buffer inner = {0};
+            struct cs_buffer inner = {};
             text = encode(&inner, after + 1) + 1;
             protobuf_put_bytes(out, field, view_of_buffer(&inner));
             buffer_fini(&inner);
@@ -37,7 +37,7 @@ void raft_file_encode(struct cs_buffer *out, const char *text)
 
 void raft_file_add(struct raft_file *file, uint64_t type, struct cs_view data)
 {
-    struct cs_buffer record = {0};
+    struct cs_buffer record = {};
     file->crc = raft_log_crc(file->crc, data);
     protobuf_put_number(&record, 1, type);
     protobuf_put_number(&record, 2, file->crc);
@@ -55,7 +55,7 @@ void raft_file_add(struct raft_file *file, uint64_t type, struct cs_view data)
 void raft_file_print(struct raft_file *file, uint64_t type, const char *format, ...)
 {
     char text[4096];
-    struct cs_buffer data = {0};
+    struct cs_buffer data = {};
     va_list arguments;
     va_start(arguments, format);
     CHECK(vsnprintf(text, sizeof text, format, arguments) < (int)sizeof text);
@@ -68,7 +68,7 @@ void raft_file_print(struct raft_file *file, uint64_t type, const char *format, 
 void raft_file_begin(struct raft_file *file)
 {
     file->bytes.bytes = 0;
-    raft_file_add(file, RAFT_FILE_CRC, (struct cs_view){0});
+    raft_file_add(file, RAFT_FILE_CRC, (struct cs_view){});
     raft_file_print(file, RAFT_FILE_IDS, "1=1 2=77");
 }
 
@@ -78,7 +78,7 @@ void raft_file_encode_snap(struct cs_buffer *out,
                            struct cs_view store)
 {
     char metadata[256];
-    struct cs_buffer snapshot = {0};
+    struct cs_buffer snapshot = {};
     (void)snprintf(metadata, sizeof metadata, "2{1{%s} 2=%u 3=1}", members, index);
     protobuf_put_bytes(&snapshot, 1, store);
     raft_file_encode(&snapshot, metadata);
@@ -90,7 +90,7 @@ void raft_file_encode_snap(struct cs_buffer *out,
 bool raft_file_scan(const struct raft_file *file, struct raft_log *log, bool is_last)
 {
     FILE *stream = fmemopen(file->bytes.data, file->bytes.bytes, "r");
-    CHECK(stream != NULL);
+    CHECK(stream != nullptr);
     bool is_valid = raft_log_scan(log, stream, file->bytes.bytes, is_last);
     (void)fclose(stream);
     return is_valid;

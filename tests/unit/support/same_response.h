@@ -9,7 +9,7 @@
 static inline bool responses_are_equal(const struct response *left,
                                        const struct response *right)
 {
-    struct cs_buffer packed[2] = {0};
+    struct cs_buffer packed[2] = {};
     response_pack(&packed[0], left);
     response_pack(&packed[1], right);
     bool are_equal =

@@ -24,7 +24,7 @@ struct inproc { // has one request at a time
 struct inproc *inproc_open(void *zmq_context, int poll, void *event_data)
 {
     (void)zmq_context, (void)poll, (void)event_data;
-    return script_open() ? calloc(1, sizeof(struct inproc)) : NULL;
+    return script_open() ? calloc(1, sizeof(struct inproc)) : nullptr;
 }
 
 struct inproc *inproc_open_stream(void *zmq_context, struct mux_stream *mux_stream)
@@ -36,7 +36,7 @@ struct inproc *inproc_open_stream(void *zmq_context, struct mux_stream *mux_stre
 void inproc_close(struct inproc **inproc)
 {
     free(*inproc);
-    *inproc = NULL;
+    *inproc = nullptr;
 }
 
 uint32_t inproc_ask(struct inproc *inproc,
@@ -46,7 +46,7 @@ uint32_t inproc_ask(struct inproc *inproc,
     CHECK(!inproc->is_pending);
     *inproc = (struct inproc){*pending, true};
     request->ticket = 1;
-    if (pending->tickets != NULL) {
+    if (pending->tickets != nullptr) {
         *pending->tickets = 1;
     }
     script_ask(request);
@@ -60,14 +60,14 @@ void inproc_cancel(struct inproc *inproc, uint32_t ticket)
 
 bool inproc_flush(struct inproc *inproc)
 {
-    return inproc != NULL;
+    return inproc != nullptr;
 }
 
 void inproc_abandon(struct inproc *inproc, uint32_t ticket)
 {
     CHECK(inproc->is_pending && ticket == 1);
     inproc->is_pending = false;
-    if (inproc->pending.tickets != NULL) {
+    if (inproc->pending.tickets != nullptr) {
         *inproc->pending.tickets = 0;
     }
 }
@@ -100,12 +100,12 @@ struct cs_view inproc_packed(const struct inproc *)
 struct inproc_message *inproc_keep(struct inproc *inproc)
 {
     (void)inproc;
-    return NULL;
+    return nullptr;
 }
 
 void inproc_free(struct inproc_message **message)
 {
-    *message = NULL;
+    *message = nullptr;
 }
 
 /* ---- the event loop ---------------------------------------------------------------- */
@@ -132,9 +132,9 @@ static inline enum http_presence driver_check(struct http_client *client,
 
 static inline void driver_finish(void)
 {
-    if (driver.exchange != NULL) {
+    if (driver.exchange != nullptr) {
         rest_handler.finish(driver.exchange);
-        driver.exchange = NULL;
+        driver.exchange = nullptr;
     }
 }
 
@@ -155,7 +155,7 @@ static inline bool driver_plan(struct http_request *request, struct http_plan *o
     request->client = &driver.client;
     request->is_stopping = &driver.is_stopping;
     driver.exchange = rest_handler.begin(driver.session, request);
-    *out = (struct http_plan){0};
+    *out = (struct http_plan){};
     enum http_step step = HTTP_STEP_LATER;
     while ((step = rest_handler.plan(driver.exchange, out)) == HTTP_STEP_LATER) {
         driver_wait();
@@ -165,8 +165,8 @@ static inline bool driver_plan(struct http_request *request, struct http_plan *o
 
 static inline const struct http_reply *driver_respond(void)
 {
-    const struct http_reply *reply = NULL;
-    while ((reply = rest_handler.respond(driver.exchange)) == NULL) {
+    const struct http_reply *reply = nullptr;
+    while ((reply = rest_handler.respond(driver.exchange)) == nullptr) {
         driver_wait();
     }
     return reply;

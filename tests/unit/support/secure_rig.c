@@ -20,7 +20,7 @@ static size_t arena_bytes;
 
 static struct cs_view keep(struct cs_view bytes)
 {
-    CHECK(bytes.data != NULL);
+    CHECK(bytes.data != nullptr);
     CHECK(arena_bytes + bytes.bytes <= ARENA_BYTES);
     memcpy(arena + arena_bytes, bytes.data, bytes.bytes);
     arena_bytes += bytes.bytes;
@@ -84,7 +84,7 @@ static bool is_not_for_follower(void *context, const struct nodes_frame *frame)
 
 void secure_cut_follower(bool is_cut)
 {
-    secure.nodes->filter = is_cut ? is_not_for_follower : NULL;
+    secure.nodes->filter = is_cut ? is_not_for_follower : nullptr;
 }
 
 void secure_set_mode(uint32_t security, bool audits_writes)
@@ -101,10 +101,10 @@ void secure_set_mode(uint32_t security, bool audits_writes)
 void secure_set_roots(const char *first, const char *second)
 {
     const struct token_digests roots[] = {digests_of(first),
-                                          digests_of(second != NULL ? second : "")};
+                                          digests_of(second != nullptr ? second : "")};
     for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
         service_set_roots(secure.nodes->node[seat].service, roots,
-                          second != NULL ? 2 : 1);
+                          second != nullptr ? 2 : 1);
     }
 }
 
@@ -116,7 +116,7 @@ int secure_setup(void **state)
     buffer_append(&secure.audit, "", 1);
     secure.nodes->tell = note_event;
     secure_set_mode(SERVICE_SECURE, false);
-    secure_set_roots("root", NULL);
+    secure_set_roots("root", nullptr);
     secure.leader = nodes_run_until_led(secure.nodes);
     secure.follower = (secure.leader + 1) % NODE_COUNT;
     secure_add("web", "{'write':['web/'],'read':['pub/']}");
@@ -150,7 +150,7 @@ int secure_teardown(void **state)
 struct caller secure_caller(const char *name, uint32_t kind)
 {
     struct caller caller = {.address = view_of_text("::1")};
-    if (name != NULL) {
+    if (name != nullptr) {
         const struct token_digests digests = digests_of(name);
         const uint8_t *bytes = kind == CREDENTIAL_KEY ? digests.key : digests.hash;
         caller.kind = kind;
@@ -176,8 +176,8 @@ struct request secure_txn(const char *name, const char *json)
 {
     static struct branches_storage storage;
     struct request request = secure_request(name, OP_TXN, "");
-    struct cs_buffer words = {0};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer words = {};
+    struct cs_buffer bytes = {};
     struct branches branches;
     char reason[TXN_REASON_BYTES];
     bool is_read = in_json_read(with_quotes(json), &words, reason) &&
@@ -193,8 +193,8 @@ struct request secure_txn(const char *name, const char *json)
 struct request secure_token_add(const char *name, const char *user, const char *json)
 {
     struct request request = secure_request(name, OP_TOKEN_ADD, user);
-    struct cs_buffer storage = {0};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer storage = {};
+    struct cs_buffer bytes = {};
     struct user added;
     struct error error;
     bool is_read =
@@ -220,7 +220,7 @@ secure_await(uint64_t ticket, enum cs_status status, const char *text)
 {
     const struct nodes_answer *answer = nodes_await(secure.nodes, ticket, 6000);
     const char *got = (const char *)answer->value.data;
-    if (answer->reply.result.status != status || strstr(got, text) == NULL) {
+    if (answer->reply.result.status != status || strstr(got, text) == nullptr) {
         fail_msg("request %d: expected %s with \"%s\", got %s with \"%s\"", (int)ticket,
                  status_word(status), text, status_word(answer->reply.result.status),
                  got);

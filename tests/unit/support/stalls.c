@@ -39,7 +39,7 @@ void stalls_end(struct nodes *nodes)
     for (size_t at = 0; at < held.bytes;) {
         struct held_head head;
         memcpy(&head, held.data + at, sizeof head);
-        if (nodes->node[head.to].replica != NULL) {
+        if (nodes->node[head.to].replica != nullptr) {
             nodes_deliver(nodes, head.to,
                           view_of(held.data + at + sizeof head, head.bytes));
         }

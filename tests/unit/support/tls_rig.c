@@ -30,23 +30,23 @@ static struct path path_of(const char *name, const char *ending)
 static BIO *open_file(const char *name, const char *ending, const char *mode)
 {
     BIO *file = BIO_new_file(path_of(name, ending).text, mode);
-    CHECK(file != NULL);
+    CHECK(file != nullptr);
     return file;
 }
 
 X509 *tls_rig_read(const char *name)
 {
     BIO *file = open_file(name, "pem", "r");
-    X509 *certificate = PEM_read_bio_X509(file, NULL, NULL, NULL);
-    CHECK(certificate != NULL);
+    X509 *certificate = PEM_read_bio_X509(file, nullptr, nullptr, nullptr);
+    CHECK(certificate != nullptr);
     BIO_free(file);
     return certificate;
 }
 
 static void extend(X509 *certificate, int field, const char *value)
 {
-    X509_EXTENSION *extension = X509V3_EXT_nconf_nid(NULL, NULL, field, value);
-    CHECK(extension != NULL && X509_add_ext(certificate, extension, -1) == 1);
+    X509_EXTENSION *extension = X509V3_EXT_nconf_nid(nullptr, nullptr, field, value);
+    CHECK(extension != nullptr && X509_add_ext(certificate, extension, -1) == 1);
     X509_EXTENSION_free(extension);
 }
 
@@ -54,7 +54,7 @@ static void sign(X509 *certificate, const char *issuer)
 {
     X509 *parent = tls_rig_read(issuer);
     BIO *file = open_file(issuer, "key", "r");
-    EVP_PKEY *key = PEM_read_bio_PrivateKey(file, NULL, NULL, NULL);
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(file, nullptr, nullptr, nullptr);
     CHECK(X509_set_issuer_name(certificate, X509_get_subject_name(parent)) == 1);
     CHECK(X509_sign(certificate, key, EVP_sha256()) > 0);
     EVP_PKEY_free(key);
@@ -64,24 +64,25 @@ static void sign(X509 *certificate, const char *issuer)
 
 void tls_rig_issue(const char *name, const char *subject, const char *issuer, int days)
 {
-    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256");
     X509 *certificate = X509_new();
     X509_NAME *own = X509_get_subject_name(certificate);
     struct cs_view rest = view_of_text(subject);
-    struct cs_view part = {0};
+    struct cs_view part = {};
     while (text_take_part(&rest, ',', &part)) {
         CHECK(X509_NAME_add_entry_by_NID(own, NID_commonName, MBSTRING_UTF8, part.data,
                                          (int)part.bytes, -1, 0) == 1);
     }
     CHECK(X509_set_version(certificate, X509_VERSION_3) == 1 &&
           X509_set_pubkey(certificate, key) == 1 &&
-          X509_gmtime_adj(X509_getm_notBefore(certificate), -DAY_S) != NULL &&
-          X509_gmtime_adj(X509_getm_notAfter(certificate), (long)days * DAY_S) != NULL);
+          X509_gmtime_adj(X509_getm_notBefore(certificate), -DAY_S) != nullptr &&
+          X509_gmtime_adj(X509_getm_notAfter(certificate), (long)days * DAY_S) !=
+              nullptr);
     extend(certificate, NID_subject_alt_name, "DNS:localhost");
-    if (issuer == NULL || strcmp(name + strlen(name) - 2, "ca") == 0) {
+    if (issuer == nullptr || strcmp(name + strlen(name) - 2, "ca") == 0) {
         extend(certificate, NID_basic_constraints, "critical,CA:TRUE");
     }
-    if (issuer != NULL) {
+    if (issuer != nullptr) {
         sign(certificate, issuer);
     } else {
         CHECK(X509_set_issuer_name(certificate, own) == 1 &&
@@ -91,7 +92,8 @@ void tls_rig_issue(const char *name, const char *subject, const char *issuer, in
     CHECK(PEM_write_bio_X509(file, certificate) == 1);
     BIO_free(file);
     file = open_file(name, "key", "w");
-    CHECK(PEM_write_bio_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL) == 1);
+    CHECK(PEM_write_bio_PrivateKey(file, key, nullptr, nullptr, 0, nullptr, nullptr) ==
+          1);
     BIO_free(file);
     X509_free(certificate);
     EVP_PKEY_free(key);
@@ -102,9 +104,9 @@ void tls_rig_join(const char *to, const char *first, const char *second)
     const char *const names[] = {first, second};
     char text[FILE_BYTES];
     size_t bytes = 0;
-    for (size_t i = 0; i < 2 && names[i] != NULL; i++) {
+    for (size_t i = 0; i < 2 && names[i] != nullptr; i++) {
         FILE *file = fopen(names[i], "r");
-        CHECK(file != NULL);
+        CHECK(file != nullptr);
         bytes += fread(text + bytes, 1, sizeof text - bytes, file);
         (void)fclose(file);
     }
@@ -116,7 +118,7 @@ void tls_rig_write_secret(char digit)
     char text[2 * SECRET_BYTES + 1];
     struct secrets secrets;
     struct error error;
-    struct cs_buffer authority = {0};
+    struct cs_buffer authority = {};
     memset(text, digit, sizeof text);
     text[sizeof text - 1] = '\n';
     scratch_write_bytes("secret", text, sizeof text);
@@ -136,7 +138,7 @@ void tls_rig_settings(struct settings *out_settings)
                                       .own_hosts = "localhost 127.0.0.1",
                                       .secret = "secret",
                                       .keyring = keyring_open("secret", &error)};
-    CHECK(out_settings->keyring != NULL);
+    CHECK(out_settings->keyring != nullptr);
 }
 
 SSL *tls_rig_client(const char *ca, const char *name)
@@ -144,8 +146,8 @@ SSL *tls_rig_client(const char *ca, const char *name)
     (void)signal(SIGPIPE, SIG_IGN);
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     CHECK(SSL_CTX_load_verify_file(context, path_of(ca, "pem").text) == 1);
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
-    if (name != NULL) {
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+    if (name != nullptr) {
         CHECK(SSL_CTX_use_certificate_chain_file(context, path_of(name, "pem").text) ==
               1);
         CHECK(SSL_CTX_use_PrivateKey_file(context, path_of(name, "key").text,

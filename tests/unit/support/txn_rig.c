@@ -15,9 +15,9 @@ struct kv *txn_rig_new(uint32_t level)
 struct response txn_rig_apply(struct kv *kv, const char *json, const char *once)
 {
     static struct branches_storage room;
-    struct cs_buffer text = {0};
-    struct cs_buffer words = {0};
-    struct cs_buffer bytes = {0};
+    struct cs_buffer text = {};
+    struct cs_buffer words = {};
+    struct cs_buffer bytes = {};
     struct branches branches;
     struct response response;
     char reason[TXN_REASON_BYTES];

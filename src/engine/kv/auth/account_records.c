@@ -22,7 +22,7 @@ static bool take_text(struct cs_view *rest, struct cs_view *out_text)
 static bool load_auth(struct accounts *accounts, struct cs_view fields)
 {
     uint64_t words[AUTH_WORDS];
-    struct cs_view key = {0};
+    struct cs_view key = {};
     if (accounts_exist(accounts) ||
         !kv_record_take_mixed(fields, words, AUTH_WORDS, &key) ||
         words[AUTH_MODE] >= AUTH_MODES ||
@@ -44,7 +44,7 @@ bool role_record_take(struct cs_view fields,
                       struct role *out_role)
 {
     uint64_t words[ROLE_WORDS];
-    struct cs_view rest = {0};
+    struct cs_view rest = {};
     *out_role = (struct role){.permissions = permissions};
     if (!kv_record_take_mixed(fields, words, ROLE_WORDS, &rest) ||
         words[ROLE_COUNT] > LIMIT_ROLE_PERMISSIONS ||
@@ -67,7 +67,7 @@ uint64_t account_record_take(struct cs_view fields,
                              struct account *out_account)
 {
     uint64_t words[ACCOUNT_WORDS];
-    struct cs_view rest = {0};
+    struct cs_view rest = {};
     if (!kv_record_take_mixed(fields, words, ACCOUNT_WORDS, &rest) ||
         words[ACCOUNT_COUNT] > LIMIT_ACCOUNT_ROLES ||
         words[ACCOUNT_FLAGS] > (ACCOUNT_HAS_NO_PASSWORD | ACCOUNT_IS_SUSPENDED) ||
@@ -91,7 +91,7 @@ uint64_t account_record_take(struct cs_view fields,
 
 bool auth_record_take(struct cs_view fields, bool *out_is_enabled, uint64_t *out_revision)
 {
-    struct accounts accounts = {0};
+    struct accounts accounts = {};
     bool is_valid = load_auth(&accounts, fields);
     *out_is_enabled = accounts.is_enabled;
     *out_revision = accounts.revisions + 1;
@@ -104,7 +104,7 @@ static bool load_role(struct kv *kv, struct cs_view fields)
         alloc_bytes(LIMIT_ROLE_PERMISSIONS * sizeof *permissions);
     struct role role;
     bool is_valid = role_record_take(fields, permissions, &role) &&
-                    kv_role_by_name(kv, role.name) == NULL &&
+                    kv_role_by_name(kv, role.name) == nullptr &&
                     accounts_put_role(&kv->accounts, &role) == AUTH_OK;
     free(permissions);
     return is_valid;
@@ -112,7 +112,7 @@ static bool load_role(struct kv *kv, struct cs_view fields)
 
 static bool is_grantable(const struct kv *kv, struct cs_view role)
 {
-    return view_is_text(role, ROLE_ROOT_NAME) || kv_role_by_name(kv, role) != NULL;
+    return view_is_text(role, ROLE_ROOT_NAME) || kv_role_by_name(kv, role) != nullptr;
 }
 
 static bool load_account(struct kv *kv, struct cs_view fields)
@@ -122,9 +122,9 @@ static bool load_account(struct kv *kv, struct cs_view fields)
     uint64_t id = account_record_take(fields, roles, &account);
     bool is_valid = id != 0 && id <= kv->users.last_id &&
                     (!account.is_suspended || kv->level >= LEVEL_SUSPENDED_ACCOUNTS) &&
-                    kv_account_by_id(kv, id) == NULL &&
-                    users_find_id(&kv->users, id) == NULL &&
-                    kv_account_by_name(kv, account.name) == NULL;
+                    kv_account_by_id(kv, id) == nullptr &&
+                    users_find_id(&kv->users, id) == nullptr &&
+                    kv_account_by_name(kv, account.name) == nullptr;
     for (uint32_t i = 0; is_valid && i < account.role_count; i++) {
         is_valid = is_grantable(kv, roles[i]);
     }
@@ -143,7 +143,7 @@ bool accounts_load(struct kv *kv, struct cs_view fields)
 
 enum auth_verdict kv_import_role(struct kv *kv, const struct role *role)
 {
-    if (kv_role_by_name(kv, role->name) != NULL) {
+    if (kv_role_by_name(kv, role->name) != nullptr) {
         return AUTH_ROLE_EXISTS;
     }
     if (role->permission_count > LIMIT_ROLE_PERMISSIONS) {

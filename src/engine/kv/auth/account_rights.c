@@ -17,26 +17,26 @@ static const struct key_span *find_span(const struct spans *spans, struct cs_vie
             high = middle;
         }
     }
-    const struct key_span *span = low > 0 ? &spans->list[low - 1] : NULL;
-    return span != NULL && (span->end.bytes == 0 || view_compare(key, span->end) < 0)
+    const struct key_span *span = low > 0 ? &spans->list[low - 1] : nullptr;
+    return span != nullptr && (span->end.bytes == 0 || view_compare(key, span->end) < 0)
                ? span
-               : NULL;
+               : nullptr;
 }
 
 /* Of the spans of all roles that have the key, the one that reaches furthest. NULL: none. */
 static const struct key_span *
 find_longest(const struct account *account, enum permission_type type, struct cs_view key)
 {
-    const struct key_span *longest = NULL;
+    const struct key_span *longest = nullptr;
     for (uint32_t i = 0; i < account->role_count; i++) {
         const struct stored_role *role = stored_account_of(account)->roles[i];
         const struct key_span *span =
             find_span(type == PERMISSION_READ ? &role->readable : &role->writable, key);
-        if (span != NULL && span->end.bytes == 0) {
+        if (span != nullptr && span->end.bytes == 0) {
             return span;
         }
-        if (span != NULL &&
-            (longest == NULL || view_compare(longest->end, span->end) < 0)) {
+        if (span != nullptr &&
+            (longest == nullptr || view_compare(longest->end, span->end) < 0)) {
             longest = span;
         }
     }
@@ -53,28 +53,29 @@ static bool ends_before(struct key_range range, struct cs_view end)
 static bool
 covers(const struct account *account, enum permission_type type, struct key_range range)
 {
-    static const uint8_t FIRST_KEY[1] = {0};
+    static const uint8_t FIRST_KEY[1] = {};
     const struct key_span *span = find_longest(
         account, type, range.key.bytes > 0 ? range.key : view_of(FIRST_KEY, 1));
-    while (span != NULL && span->end.bytes > 0 && !ends_before(range, span->end)) {
+    while (span != nullptr && span->end.bytes > 0 && !ends_before(range, span->end)) {
         span = find_longest(account, type, span->end);
     }
-    return span != NULL;
+    return span != nullptr;
 }
 
 bool account_covers_lease(const struct account *account,
                           const struct lease *lease,
                           enum permission_type type)
 {
-    struct item *item =
-        account->user->is_admin ? NULL : lease_find_key_from(lease, view_of(NULL, 0));
-    while (item != NULL) {
+    struct item *item = account->user->is_admin
+                            ? nullptr
+                            : lease_find_key_from(lease, view_of(nullptr, 0));
+    while (item != nullptr) {
         const struct key_span *span = find_longest(account, type, item_key(item));
-        if (span == NULL && !item_is_marked(item)) {
+        if (span == nullptr && !item_is_marked(item)) {
             return false;
         }
-        item = span == NULL           ? lease_next_key(item)
-               : span->end.bytes == 0 ? NULL
+        item = span == nullptr        ? lease_next_key(item)
+               : span->end.bytes == 0 ? nullptr
                                       : lease_find_key_from(lease, span->end);
     }
     return true;
@@ -93,7 +94,8 @@ static bool account_allows(const void *account, const struct key_use *use)
     if (use->is_range) {
         return covers(account, type, use->keys);
     }
-    return use->keys.key.bytes == 0 || find_longest(account, type, use->keys.key) != NULL;
+    return use->keys.key.bytes == 0 ||
+           find_longest(account, type, use->keys.key) != nullptr;
 }
 
 /* Any account may ask about itself and its own roles. */

@@ -57,7 +57,7 @@ uint64_t kv_auth_changes(const struct kv *kv)
 
 const uint8_t *kv_login_key(const struct kv *kv)
 {
-    return kv->accounts.has_key ? kv->accounts.key : NULL;
+    return kv->accounts.has_key ? kv->accounts.key : nullptr;
 }
 
 bool kv_has_early_login_key(const struct kv *kv)
@@ -73,7 +73,7 @@ const struct account *kv_account_by_name(const struct kv *kv, struct cs_view nam
 const struct account *kv_account_by_id(const struct kv *kv, uint64_t id)
 {
     const struct stored_account *at = RB_ROOT(&kv->accounts.ids);
-    while (at != NULL && at->user.id != id) {
+    while (at != nullptr && at->user.id != id) {
         at = id < at->user.id ? RB_LEFT(at, by_id) : RB_RIGHT(at, by_id);
     }
     return (const struct account *)at;
@@ -87,15 +87,15 @@ const struct role *kv_role_by_name(const struct kv *kv, struct cs_view name)
 const struct account *kv_account_after(const struct kv *kv, struct cs_view name)
 {
     struct stored_account *at = account_names_find_from(&kv->accounts.names, name);
-    bool is_same = at != NULL && view_compare(at->account.name, name) == 0;
-    return (const struct account *)(is_same ? RB_NEXT(account_names, NULL, at) : at);
+    bool is_same = at != nullptr && view_compare(at->account.name, name) == 0;
+    return (const struct account *)(is_same ? RB_NEXT(account_names, nullptr, at) : at);
 }
 
 const struct role *kv_role_after(const struct kv *kv, struct cs_view name)
 {
     struct stored_role *at = role_names_find_from(&kv->accounts.roles, name);
-    bool is_same = at != NULL && view_compare(at->role.name, name) == 0;
-    return (const struct role *)(is_same ? RB_NEXT(role_names, NULL, at) : at);
+    bool is_same = at != nullptr && view_compare(at->role.name, name) == 0;
+    return (const struct role *)(is_same ? RB_NEXT(role_names, nullptr, at) : at);
 }
 
 uint64_t kv_account_count(const struct kv *kv)
@@ -130,7 +130,7 @@ static struct cs_digest digest_account(struct cs_view fields)
     struct cs_view roles[LIMIT_ACCOUNT_ROLES];
     struct account account;
     if (account_record_take(fields, roles, &account) == 0) {
-        return (struct cs_digest){0};
+        return (struct cs_digest){};
     }
     size_t before = (size_t)(account.hash.data - fields.data);
     size_t after = before + account.hash.bytes;
@@ -143,7 +143,7 @@ struct cs_digest accounts_digest_record(struct cs_view fields)
     uint64_t kind = kv_record_kind(fields);
     return kind == KV_LATER_ACCOUNT ? digest_account(fields)
            : kind == KV_LATER_ROLE  ? digest_128(fields.data, fields.bytes, 0)
-                                    : (struct cs_digest){0};
+                                    : (struct cs_digest){};
 }
 
 static void count_in(struct accounts *accounts, struct cs_view fields, uint64_t parts)
@@ -163,7 +163,7 @@ static void count_out(struct accounts *accounts, struct cs_view fields, uint64_t
 static bool is_name(struct cs_view name)
 {
     return name.bytes > 0 && name.bytes <= LIMIT_ACCOUNT_NAME_BYTES &&
-           memchr(name.data, 0, name.bytes) == NULL;
+           memchr(name.data, 0, name.bytes) == nullptr;
 }
 
 static bool has_room(const struct accounts *accounts, size_t old_bytes, size_t bytes)
@@ -181,8 +181,8 @@ static struct key_span span_of(const struct permission *permission)
     if (end.bytes == 0) {
         return (struct key_span){key, view_of(key.data, key.bytes + 1)};
     }
-    return (struct key_span){key,
-                             end.bytes == 1 && end.data[0] == 0 ? view_of(NULL, 0) : end};
+    return (struct key_span){key, end.bytes == 1 && end.data[0] == 0 ? view_of(nullptr, 0)
+                                                                     : end};
 }
 
 static struct spans merge(const struct role *role, enum permission_type type)
@@ -196,11 +196,11 @@ static struct spans merge(const struct role *role, enum permission_type type)
             (span.end.bytes > 0 && view_compare(span.key, span.end) >= 0)) {
             continue;
         }
-        struct key_span *last = spans.count > 0 ? &spans.list[spans.count - 1] : NULL;
-        if (last != NULL && last->end.bytes == 0) {
+        struct key_span *last = spans.count > 0 ? &spans.list[spans.count - 1] : nullptr;
+        if (last != nullptr && last->end.bytes == 0) {
             break;
         }
-        if (last == NULL || view_compare(last->end, span.key) < 0) {
+        if (last == nullptr || view_compare(last->end, span.key) < 0) {
             spans.list[spans.count++] = span;
         } else if (span.end.bytes == 0 || view_compare(last->end, span.end) < 0) {
             last->end = span.end;
@@ -268,12 +268,12 @@ enum auth_verdict accounts_put_role(struct accounts *accounts, const struct role
     if (bytes == 0) {
         return AUTH_TOO_MANY_PERMISSIONS;
     }
-    if (!has_room(accounts, stored != NULL ? stored->fields.bytes : 0, bytes) ||
-        (stored == NULL && accounts->role_count >= LIMIT_ROLES)) {
+    if (!has_room(accounts, stored != nullptr ? stored->fields.bytes : 0, bytes) ||
+        (stored == nullptr && accounts->role_count >= LIMIT_ROLES)) {
         return AUTH_TOO_MANY;
     }
     const struct stored_role copy = copy_role(role, bytes);
-    if (stored != NULL) {
+    if (stored != nullptr) {
         empty_role(accounts, stored);
     } else {
         stored = alloc_bytes(sizeof *stored);
@@ -288,7 +288,7 @@ enum auth_verdict accounts_put_role(struct accounts *accounts, const struct role
 void accounts_remove_role(struct accounts *accounts, struct cs_view name)
 {
     struct stored_role *stored = role_names_find(&accounts->roles, name);
-    CHECK(stored != NULL);
+    CHECK(stored != nullptr);
     empty_role(accounts, stored);
     free(stored);
 }
@@ -319,7 +319,7 @@ static void copy_roles(const struct accounts *accounts,
             continue;
         }
         copy->roles[i] = role_names_find(&accounts->roles, account->roles[i]);
-        CHECK(copy->roles[i] != NULL);
+        CHECK(copy->roles[i] != nullptr);
     }
 }
 
@@ -348,7 +348,7 @@ copy_account(const struct accounts *accounts, const struct account *account, uin
 void accounts_remove(struct accounts *accounts, struct cs_view name)
 {
     struct stored_account *stored = account_names_find(&accounts->names, name);
-    CHECK(stored != NULL);
+    CHECK(stored != nullptr);
     (void)RB_REMOVE(account_names, &accounts->names, stored);
     (void)RB_REMOVE(account_ids, &accounts->ids, stored);
     accounts->count--;
@@ -374,13 +374,14 @@ accounts_put(struct accounts *accounts, const struct account *account, uint64_t 
     if (account->role_count > LIMIT_ACCOUNT_ROLES) {
         return AUTH_TOO_MANY_ROLES;
     }
-    if (!has_room(accounts, old != NULL ? old->fields.bytes : 0,
+    if (!has_room(accounts, old != nullptr ? old->fields.bytes : 0,
                   measure_account(account)) ||
-        (old == NULL && accounts->count >= LIMIT_ACCOUNTS) || id >> USERS_ID_BITS != 0) {
+        (old == nullptr && accounts->count >= LIMIT_ACCOUNTS) ||
+        id >> USERS_ID_BITS != 0) {
         return AUTH_TOO_MANY;
     }
     struct stored_account *stored = copy_account(accounts, account, id);
-    if (old != NULL) {
+    if (old != nullptr) {
         accounts_remove(accounts, stored->account.name);
     }
     (void)RB_INSERT(account_names, &accounts->names, stored);
@@ -393,10 +394,10 @@ accounts_put(struct accounts *accounts, const struct account *account, uint64_t 
 
 enum auth_verdict accounts_add(struct kv *kv, const struct account *account)
 {
-    if (kv_account_by_name(kv, account->name) != NULL) {
+    if (kv_account_by_name(kv, account->name) != nullptr) {
         return AUTH_USER_EXISTS;
     }
-    if (users_find(&kv->users, USERS_BY_NAME, account->name) != NULL) {
+    if (users_find(&kv->users, USERS_BY_NAME, account->name) != nullptr) {
         return AUTH_NAME_OF_TOKEN; // a certificate's CN would name both
     }
     struct account first = *account;
@@ -497,14 +498,16 @@ void accounts_save(const struct accounts *accounts, struct cs_buffer *out)
     kv_record_put_mixed(out, KV_RECORD_LATER, words, AUTH_WORDS,
                         view_of(accounts->key, accounts->has_key ? LOGIN_KEY_BYTES : 0));
     for (struct stored_role *at =
-             role_names_find_from(&accounts->roles, view_of(NULL, 0));
-         at != NULL; at = RB_NEXT(role_names, NULL, at)) {
-        kv_record_put_mixed(out, KV_RECORD_LATER, NULL, 0, view_of_buffer(&at->fields));
+             role_names_find_from(&accounts->roles, view_of(nullptr, 0));
+         at != nullptr; at = RB_NEXT(role_names, nullptr, at)) {
+        kv_record_put_mixed(out, KV_RECORD_LATER, nullptr, 0,
+                            view_of_buffer(&at->fields));
     }
     for (struct stored_account *at =
-             account_names_find_from(&accounts->names, view_of(NULL, 0));
-         at != NULL; at = RB_NEXT(account_names, NULL, at)) {
-        kv_record_put_mixed(out, KV_RECORD_LATER, NULL, 0, view_of_buffer(&at->fields));
+             account_names_find_from(&accounts->names, view_of(nullptr, 0));
+         at != nullptr; at = RB_NEXT(account_names, nullptr, at)) {
+        kv_record_put_mixed(out, KV_RECORD_LATER, nullptr, 0,
+                            view_of_buffer(&at->fields));
     }
 }
 

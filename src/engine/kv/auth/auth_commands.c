@@ -37,8 +37,8 @@ static enum auth_verdict enable(struct kv *kv, struct cs_view key)
     if (kv->accounts.is_enabled) {
         return AUTH_OK;
     }
-    if (root == NULL || !root->user->is_admin) {
-        return root == NULL ? AUTH_NO_ROOT_USER : AUTH_NO_ROOT_ROLE;
+    if (root == nullptr || !root->user->is_admin) {
+        return root == nullptr ? AUTH_NO_ROOT_USER : AUTH_NO_ROOT_ROLE;
     }
     enum auth_verdict verdict =
         kv->accounts.has_early_key ? AUTH_OK : set_key(&kv->accounts, key);
@@ -77,7 +77,8 @@ static enum auth_verdict add_account(struct kv *kv, const struct auth_change *ch
 {
     bool has_none = change->secret_kind == SECRET_NONE;
     const struct account account = {.name = change->user,
-                                    .hash = has_none ? view_of(NULL, 0) : change->secret,
+                                    .hash =
+                                        has_none ? view_of(nullptr, 0) : change->secret,
                                     .has_no_password = has_none};
     return revise(kv, accounts_add(kv, &account));
 }
@@ -92,7 +93,7 @@ static enum auth_verdict
 set_password(struct kv *kv, const struct account *account, struct cs_view hash)
 {
     struct account changed = *account;
-    changed.hash = account->has_no_password ? view_of(NULL, 0) : hash;
+    changed.hash = account->has_no_password ? view_of(nullptr, 0) : hash;
     changed.generation = account->generation % (GENERATION_ANY - 1) + 1;
     return revise(kv, replace(kv, &changed));
 }
@@ -101,7 +102,7 @@ static enum auth_verdict
 grant_role(struct kv *kv, const struct account *account, struct cs_view role)
 {
     struct cs_view roles[LIMIT_ACCOUNT_ROLES + 1];
-    if (!view_is_text(role, ROLE_ROOT_NAME) && kv_role_by_name(kv, role) == NULL) {
+    if (!view_is_text(role, ROLE_ROOT_NAME) && kv_role_by_name(kv, role) == nullptr) {
         return AUTH_NO_ROLE;
     }
     if (account_has_role(account, role)) {
@@ -140,7 +141,7 @@ static enum auth_verdict change_account(struct kv *kv, const struct auth_change 
         view_is_text(change->user, USER_ROOT_NAME)) {
         return AUTH_INVALID;
     }
-    if (account == NULL) {
+    if (account == nullptr) {
         return AUTH_NO_USER;
     }
     switch (change->action) {
@@ -162,7 +163,7 @@ static enum auth_verdict change_account(struct kv *kv, const struct auth_change 
 static enum auth_verdict add_role(struct kv *kv, struct cs_view name)
 {
     const struct role role = {.name = name};
-    return kv_role_by_name(kv, name) != NULL
+    return kv_role_by_name(kv, name) != nullptr
                ? AUTH_ROLE_EXISTS
                : revise(kv, accounts_put_role(&kv->accounts, &role));
 }
@@ -172,11 +173,11 @@ static enum auth_verdict delete_role(struct kv *kv, struct cs_view name)
     if (kv->accounts.is_enabled && view_is_text(name, ROLE_ROOT_NAME)) {
         return AUTH_INVALID;
     }
-    if (kv_role_by_name(kv, name) == NULL) {
+    if (kv_role_by_name(kv, name) == nullptr) {
         return AUTH_NO_ROLE;
     }
-    const struct account *next = kv_account_after(kv, view_of(NULL, 0));
-    while (next != NULL) {
+    const struct account *next = kv_account_after(kv, view_of(nullptr, 0));
+    while (next != nullptr) {
         const struct account *account = next;
         next = kv_account_after(kv, account->name);
         kv->work += WORK_OF_STEP;
@@ -204,7 +205,7 @@ static enum auth_verdict change_permissions(struct kv *kv,
     if (is_grant && !is_valid_permission(given)) {
         return AUTH_INVALID;
     }
-    if (role == NULL) {
+    if (role == nullptr) {
         return AUTH_NO_ROLE;
     }
     struct permission *list = alloc_zeroed(role->permission_count + 1, sizeof *list);
@@ -291,8 +292,8 @@ static bool may_name_leases(const struct kv *kv,
     for (uint32_t i = 0; i < branches->total.operation_count; i++) {
         uint64_t id = branches->operations[i].lease;
         const struct lease *lease =
-            id != last ? leases_find(&kv->items.leases, id) : NULL;
-        if (lease != NULL && !account_covers_lease(account, lease, PERMISSION_WRITE)) {
+            id != last ? leases_find(&kv->items.leases, id) : nullptr;
+        if (lease != nullptr && !account_covers_lease(account, lease, PERMISSION_WRITE)) {
             return false;
         }
         last = id != 0 ? id : last;
@@ -304,9 +305,9 @@ static enum cs_status check_token(const struct kv *kv, const struct command *com
 {
     const struct user *user = users_find_id(&kv->users, command->user);
     struct branches branches;
-    struct missing_right missing = {0};
+    struct missing_right missing = {};
     // A write may have waited for the leader whose first entry has suspended its token (M8).
-    if (user == NULL ||
+    if (user == nullptr ||
         (user_is_suspended(user) && kv->level >= LEVEL_SUSPENDED_ACCOUNTS)) {
         return CS_UNAUTHORIZED;
     }
@@ -328,13 +329,13 @@ enum cs_status kv_check_caller(const struct kv *kv, const struct command *comman
         return CS_OK;
     }
     const struct account *account = kv_account_by_id(kv, command->user);
-    if (account == NULL || account->is_suspended ||
+    if (account == nullptr || account->is_suspended ||
         (command->generation != GENERATION_ANY &&
          command->generation != account->generation)) {
         return CS_UNAUTHORIZED;
     }
     struct branches branches;
-    struct missing_right missing = {0};
+    struct missing_right missing = {};
     if (account->user->is_admin || !state_decode(kv, command, &branches)) {
         return CS_OK; // a malformed transaction has its own refusal
     }

@@ -25,8 +25,8 @@ static void remove_child(struct kv *kv, const struct user *child)
 
 static void remove_children(struct kv *kv, const struct user *parent)
 {
-    const struct user *child = NULL;
-    while ((child = users_next_child(&kv->users, parent, NULL)) != NULL) {
+    const struct user *child = nullptr;
+    while ((child = users_next_child(&kv->users, parent, nullptr)) != nullptr) {
         remove_child(kv, child);
     }
 }
@@ -34,7 +34,7 @@ static void remove_children(struct kv *kv, const struct user *parent)
 static enum cs_status remove_user(struct kv *kv, struct cs_view name)
 {
     const struct user *user = users_find(&kv->users, USERS_BY_NAME, name);
-    if (user == NULL) {
+    if (user == nullptr) {
         return CS_NOT_FOUND;
     }
     remove_children(kv, user);
@@ -45,8 +45,8 @@ static enum cs_status remove_user(struct kv *kv, struct cs_view name)
 /* Removes the children that had expired by that time: those of `parent`, or with NULL of all. */
 static void evict(struct kv *kv, const struct user *parent, uint64_t unix_ms)
 {
-    const struct user *next = users_next_child(&kv->users, parent, NULL);
-    while (next != NULL) {
+    const struct user *next = users_next_child(&kv->users, parent, nullptr);
+    while (next != nullptr) {
         const struct user *child = next;
         next = users_next_child(&kv->users, parent, child);
         if (user_has_expired(child, unix_ms)) {
@@ -147,7 +147,7 @@ static enum cs_status add_child(struct kv *kv, struct user *child)
 {
     const struct user *parent =
         users_find(&kv->users, USERS_BY_NAME, user_parent_name(child->name));
-    if (parent == NULL || !parent->may_delegate) {
+    if (parent == nullptr || !parent->may_delegate) {
         return reason_status(REASON_NO_PARENT);
     }
     if (exceeds(child, parent)) {
@@ -181,7 +181,8 @@ static enum cs_status add_user(struct kv *kv, const struct operation *operation)
         return CS_MALFORMED;
     }
     kv_raise_level(kv, token_commands_level(operation));
-    if (kv_account_by_name(kv, user.name) != NULL) { // a certificate's CN would name both
+    if (kv_account_by_name(kv, user.name) !=
+        nullptr) { // a certificate's CN would name both
         return reason_status(REASON_NAME_IN_USE);
     }
     token_commands_complete(kv, &user);
@@ -235,14 +236,14 @@ static enum cs_status set_user(struct kv *kv, const struct operation *operation)
         return CS_MALFORMED;
     }
     const struct user *stored = users_find(&kv->users, USERS_BY_NAME, change.name);
-    if (stored == NULL) {
+    if (stored == nullptr) {
         return CS_NOT_FOUND;
     }
     if (change.if_fingerprint != 0 &&
         change.if_fingerprint != token_commands_fingerprint(stored)) {
         return reason_status(REASON_USER_HAS_CHANGED);
     }
-    if (stored->parent != NULL && exceeds(&change, stored->parent)) {
+    if (stored->parent != nullptr && exceeds(&change, stored->parent)) {
         return reason_status(REASON_EXCEEDS_PARENT);
     }
     struct user user = *stored;

@@ -68,19 +68,20 @@ static struct item *skip_prefix(const struct lease *lease, struct cs_view prefix
     uint8_t end[LIMIT_USER_PREFIX_BYTES];
     store_view(end, prefix);
     size_t bytes = text_end_prefix(end, prefix.bytes);
-    return bytes > 0 ? lease_find_key_from(lease, view_of(end, bytes)) : NULL;
+    return bytes > 0 ? lease_find_key_from(lease, view_of(end, bytes)) : nullptr;
 }
 
 static bool own_grants_cover(const struct user *user, const struct lease *lease)
 {
     struct item *item =
-        user->is_admin ? NULL : lease_find_key_from(lease, view_of(NULL, 0));
-    while (item != NULL) {
+        user->is_admin ? nullptr : lease_find_key_from(lease, view_of(nullptr, 0));
+    while (item != nullptr) {
         const struct grant *grant = user_find_grant(user, item_key(item), true);
-        if (grant == NULL && !item_is_marked(item)) {
+        if (grant == nullptr && !item_is_marked(item)) {
             return false;
         }
-        item = grant == NULL ? lease_next_key(item) : skip_prefix(lease, grant->prefix);
+        item =
+            grant == nullptr ? lease_next_key(item) : skip_prefix(lease, grant->prefix);
     }
     return true;
 }
@@ -88,5 +89,5 @@ static bool own_grants_cover(const struct user *user, const struct lease *lease)
 bool token_covers_lease(const struct user *user, const struct lease *lease)
 {
     return own_grants_cover(user, lease) &&
-           (user->parent == NULL || own_grants_cover(user->parent, lease));
+           (user->parent == nullptr || own_grants_cover(user->parent, lease));
 }

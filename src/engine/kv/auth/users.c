@@ -53,40 +53,40 @@ static struct stored *
 find(const struct users *users, enum users_index index, struct cs_view key)
 {
     const struct user_link *link = user_tree_find(&users->trees[index], key);
-    return link == NULL ? NULL : link->stored;
+    return link == nullptr ? nullptr : link->stored;
 }
 
 const struct user *
 users_find(const struct users *users, enum users_index index, struct cs_view key)
 {
     const struct stored *stored = find(users, index, key);
-    return stored == NULL ? NULL : &stored->user;
+    return stored == nullptr ? nullptr : &stored->user;
 }
 
 /* Each request asks several times, so this compares words. Big endian gives the tree's order. */
 const struct user *users_find_id(const struct users *users, uint64_t id)
 {
     const struct user_link *link = RB_ROOT(&users->trees[USERS_BY_ID]);
-    while (link != NULL && link->stored->user.id != id) {
+    while (link != nullptr && link->stored->user.id != id) {
         link = htobe64(id) < htobe64(link->stored->user.id) ? RB_LEFT(link, links)
                                                             : RB_RIGHT(link, links);
     }
-    return link == NULL ? NULL : &link->stored->user;
+    return link == nullptr ? nullptr : &link->stored->user;
 }
 
 static struct stored *find_after(const struct users *users, struct cs_view name)
 {
     struct user_link *link = user_tree_find_from(&users->trees[USERS_BY_NAME], name);
-    if (link != NULL && view_compare(link->key, name) == 0) {
-        link = RB_NEXT(user_tree, NULL, link);
+    if (link != nullptr && view_compare(link->key, name) == 0) {
+        link = RB_NEXT(user_tree, nullptr, link);
     }
-    return link == NULL ? NULL : link->stored;
+    return link == nullptr ? nullptr : link->stored;
 }
 
 const struct user *users_find_after(const struct users *users, struct cs_view name)
 {
     const struct stored *stored = find_after(users, name);
-    return stored == NULL ? NULL : &stored->user;
+    return stored == nullptr ? nullptr : &stored->user;
 }
 
 /* A name follows that of its parent, but not at once: "pay-x" lies between "pay" and "pay/ci". */
@@ -95,15 +95,15 @@ next_child(const struct users *users, const struct user *parent, const struct us
 {
     uint8_t bytes[LIMIT_USER_NAME_BYTES + 1] = {};
     struct cs_view prefix = view_of(bytes, 0);
-    if (parent != NULL) {
+    if (parent != nullptr) {
         *store_view(bytes, parent->name) = '/';
         prefix.bytes = parent->name.bytes + 1;
     }
-    struct stored *next = find_after(users, child != NULL ? child->name : prefix);
-    while (parent == NULL && next != NULL && next->user.parent == NULL) {
+    struct stored *next = find_after(users, child != nullptr ? child->name : prefix);
+    while (parent == nullptr && next != nullptr && next->user.parent == nullptr) {
         next = find_after(users, next->user.name);
     }
-    return next != NULL && view_begins_with(next->user.name, prefix) ? next : NULL;
+    return next != nullptr && view_begins_with(next->user.name, prefix) ? next : nullptr;
 }
 
 const struct user *users_next_child(const struct users *users,
@@ -111,7 +111,7 @@ const struct user *users_next_child(const struct users *users,
                                     const struct user *child)
 {
     const struct stored *stored = next_child(users, parent, child);
-    return stored == NULL ? NULL : &stored->user;
+    return stored == nullptr ? nullptr : &stored->user;
 }
 
 static void store_big_endian(uint8_t *to, uint64_t number)
@@ -125,7 +125,7 @@ uint64_t users_next_expiry_ms(const struct users *users, uint64_t unix_ms)
     store_big_endian(from, unix_ms + 1);
     const struct user_link *link =
         user_tree_find_from(&users->trees[USERS_BY_EXPIRY], view_of(from, sizeof from));
-    return link == NULL ? UINT64_MAX : link->stored->user.expires_ms;
+    return link == nullptr ? UINT64_MAX : link->stored->user.expires_ms;
 }
 
 /* ---- one user ------------------------------------------------------------------------ */
@@ -133,7 +133,7 @@ uint64_t users_next_expiry_ms(const struct users *users, uint64_t unix_ms)
 static bool unpack(struct stored *stored)
 {
     uint64_t words[WORDS];
-    struct cs_view data = {0};
+    struct cs_view data = {};
     struct error ignored;
     struct user *user = &stored->user;
     if (!kv_record_take_mixed(view_of(stored->fields, stored->bytes), words, WORDS,
@@ -168,7 +168,7 @@ static struct stored *stored_from_record(struct cs_view fields)
     memcpy(stored->fields, fields.data, fields.bytes);
     if (!unpack(stored)) {
         free(stored);
-        return NULL;
+        return nullptr;
     }
     return stored;
 }
@@ -178,7 +178,7 @@ static struct stored *stored_from_user(const struct user *user, uint64_t id)
 {
     const uint64_t words[WORDS] = {
         user->is_suspended ? KV_LATER_SUSPENDED : KV_LATER_USER, id, user->name.bytes};
-    struct cs_buffer fields = {0};
+    struct cs_buffer fields = {};
     struct user plain = *user;
     plain.replaces = false;
     plain.given = 0;
@@ -188,7 +188,7 @@ static struct stored *stored_from_user(const struct user *user, uint64_t id)
     buffer_append(&fields, user->name.data, user->name.bytes);
     user_pack(&fields, &plain);
     struct stored *stored = stored_from_record(view_of_buffer(&fields));
-    CHECK(stored != NULL);
+    CHECK(stored != nullptr);
     buffer_fini(&fields);
     return stored;
 }
@@ -205,7 +205,7 @@ uint64_t users_count_text_bytes(const struct user *user)
 struct cs_digest users_digest_record(struct cs_view fields)
 {
     return kv_record_is_user(fields) ? digest_128(fields.data, fields.bytes, 0)
-                                     : (struct cs_digest){0};
+                                     : (struct cs_digest){};
 }
 
 /* ---- the table ----------------------------------------------------------------------- */
@@ -215,11 +215,11 @@ static enum kv_reason find_obstacle(const struct users *users,
                                     const struct stored *stored)
 {
     const struct user_link *in = stored->in;
-    if (find(users, USERS_BY_NAME, in[USERS_BY_NAME].key) != NULL) {
+    if (find(users, USERS_BY_NAME, in[USERS_BY_NAME].key) != nullptr) {
         return REASON_NAME_IN_USE;
     }
-    if (find(users, USERS_BY_HASH, in[USERS_BY_HASH].key) != NULL ||
-        find(users, USERS_BY_KEY, in[USERS_BY_KEY].key) != NULL) {
+    if (find(users, USERS_BY_HASH, in[USERS_BY_HASH].key) != nullptr ||
+        find(users, USERS_BY_KEY, in[USERS_BY_KEY].key) != nullptr) {
         return REASON_SECRET_IN_USE;
     }
     bool is_full = users->count >= LIMIT_USERS || stored->user.id >> USERS_ID_BITS != 0 ||
@@ -233,7 +233,7 @@ static bool exceeds_share(const struct users *users, const struct user *user)
 {
     const struct user *parent =
         users_find(users, USERS_BY_NAME, user_parent_name(user->name));
-    if (parent == NULL) {
+    if (parent == nullptr) {
         return false;
     }
     uint64_t count = 1;
@@ -242,8 +242,8 @@ static bool exceeds_share(const struct users *users, const struct user *user)
         users->text_bytes + bytes > LIMIT_USERS_TEXT_BYTES - LIMIT_USERS_TEXT_BYTES / 4) {
         return true;
     }
-    for (const struct user *child = users_next_child(users, parent, NULL); child != NULL;
-         child = users_next_child(users, parent, child)) {
+    for (const struct user *child = users_next_child(users, parent, nullptr);
+         child != nullptr; child = users_next_child(users, parent, child)) {
         count++;
         bytes += users_count_text_bytes(child);
     }
@@ -263,7 +263,7 @@ static void insert(struct users *users, struct stored *stored)
 {
     struct user *user = &stored->user;
     user->parent = users_find(users, USERS_BY_NAME, user_parent_name(user->name));
-    for (struct stored *child = next_child(users, user, NULL); child != NULL;
+    for (struct stored *child = next_child(users, user, nullptr); child != nullptr;
          child = next_child(users, user, &child->user)) {
         child->user.parent = user;
     }
@@ -271,8 +271,8 @@ static void insert(struct users *users, struct stored *stored)
         struct user_link *link = &stored->in[i];
         link->stored = stored;
         const struct user_link *duplicate =
-            link->key.bytes > 0 ? RB_INSERT(user_tree, &users->trees[i], link) : NULL;
-        CHECK(duplicate == NULL);
+            link->key.bytes > 0 ? RB_INSERT(user_tree, &users->trees[i], link) : nullptr;
+        CHECK(duplicate == nullptr);
     }
     users->count++;
     users->suspended_count += stored->user.is_suspended;
@@ -324,8 +324,8 @@ static enum cs_status set_kind(struct users *users, struct stored *stored, uint6
 
 static void set_all_kinds(struct users *users, uint64_t kind)
 {
-    for (struct stored *stored = find_after(users, view_of(NULL, 0)); stored != NULL;
-         stored = find_after(users, stored->user.name)) {
+    for (struct stored *stored = find_after(users, view_of(nullptr, 0));
+         stored != nullptr; stored = find_after(users, stored->user.name)) {
         (void)set_kind(users, stored, kind);
     }
 }
@@ -339,7 +339,7 @@ enum cs_status users_confirm(struct users *users, struct cs_view name)
 {
     if (!view_is_text(name, USER_ALL_NAMES)) {
         struct stored *stored = find(users, USERS_BY_NAME, name);
-        return stored == NULL ? CS_NOT_FOUND : set_kind(users, stored, KV_LATER_USER);
+        return stored == nullptr ? CS_NOT_FOUND : set_kind(users, stored, KV_LATER_USER);
     }
     if (users->suspended_count == 0) {
         return CS_OK;
@@ -365,7 +365,8 @@ static enum cs_status add(struct users *users, const struct user *user, uint64_t
         return CS_CREATED;
     }
     const struct stored *namesake = find(users, USERS_BY_NAME, user->name);
-    bool is_same = namesake != NULL && view_compare(namesake->value, stored->value) == 0;
+    bool is_same =
+        namesake != nullptr && view_compare(namesake->value, stored->value) == 0;
     free(stored);
     return is_same ? CS_OK : reason_status(cause);
 }
@@ -373,7 +374,7 @@ static enum cs_status add(struct users *users, const struct user *user, uint64_t
 enum cs_status users_add(struct users *users, const struct user *user, uint64_t revision)
 {
     struct stored *former = find(users, USERS_BY_NAME, user->name);
-    if (former == NULL) {
+    if (former == nullptr) {
         return add(users, user, revision);
     }
     // The values of two commands with a stamp always differ, so add() cannot compare them.
@@ -403,7 +404,7 @@ static enum cs_status rewrite(struct users *users, const struct user *user)
     struct stored *former = find(users, USERS_BY_NAME, user->name);
     struct stored *stored = stored_from_user(user, user->id);
     enum cs_status status = CS_UPDATED;
-    CHECK(former != NULL);
+    CHECK(former != nullptr);
     detach(users, former);
     if (view_compare(former->value, stored->value) == 0) {
         status = CS_OK;
@@ -426,7 +427,7 @@ enum cs_status users_change(struct users *users, const struct user *user)
 void users_note_use(struct users *users, uint64_t id, uint64_t unix_ms)
 {
     const struct user *stored = users_find_id(users, id);
-    if (stored != NULL) {
+    if (stored != nullptr) {
         struct user user = *stored;
         user.last_used_ms = unix_ms;
         (void)rewrite(users, &user);
@@ -436,11 +437,11 @@ void users_note_use(struct users *users, uint64_t id, uint64_t unix_ms)
 uint64_t users_remove(struct users *users, struct cs_view name)
 {
     struct stored *stored = find(users, USERS_BY_NAME, name);
-    if (stored == NULL) {
+    if (stored == nullptr) {
         return 0;
     }
     uint64_t id = stored->user.id;
-    CHECK(next_child(users, &stored->user, NULL) == NULL);
+    CHECK(next_child(users, &stored->user, nullptr) == nullptr);
     remove_stored(users, stored);
     users->removals++;
     return id;
@@ -468,9 +469,9 @@ void users_save(const struct users *users, struct cs_buffer *out)
     if (users->last_id != 0) {
         kv_record_put_words(out, KV_RECORD_LATER, counters, COUNTERS);
     }
-    for (const struct stored *stored = find_after(users, view_of(NULL, 0));
-         stored != NULL; stored = find_after(users, stored->user.name)) {
-        kv_record_put_mixed(out, KV_RECORD_LATER, NULL, 0,
+    for (const struct stored *stored = find_after(users, view_of(nullptr, 0));
+         stored != nullptr; stored = find_after(users, stored->user.name)) {
+        kv_record_put_mixed(out, KV_RECORD_LATER, nullptr, 0,
                             view_of(stored->fields, stored->bytes));
     }
 }
@@ -491,14 +492,14 @@ bool users_load_counters(struct users *users, struct cs_view fields)
 static bool is_orphan(const struct users *users, const struct user *user)
 {
     const struct cs_view parent = user_parent_name(user->name);
-    return parent.bytes > 0 && find(users, USERS_BY_NAME, parent) == NULL;
+    return parent.bytes > 0 && find(users, USERS_BY_NAME, parent) == nullptr;
 }
 
 bool users_load(struct users *users, struct cs_view fields)
 {
     struct stored *stored = stored_from_record(fields);
-    if (stored == NULL || stored->user.id == 0 || stored->user.id > users->last_id ||
-        users_find_id(users, stored->user.id) != NULL ||
+    if (stored == nullptr || stored->user.id == 0 || stored->user.id > users->last_id ||
+        users_find_id(users, stored->user.id) != nullptr ||
         is_orphan(users, &stored->user) || find_obstacle(users, stored) != REASON_NONE) {
         free(stored);
         return false;

@@ -34,13 +34,13 @@ bool changed_keys_init(struct changed_keys *keys,
     const uint64_t end = history_find_after(history, until);
     *keys = (struct changed_keys){.history = history};
     for (uint64_t position = history_find_after(history, since); position < end;) {
-        struct part part = {0};
+        struct part part = {};
         while (!revision_view_find_run(history, position, end, &part.run, work)) {
             if (*work >= work_max) {
                 return false;
             }
         }
-        if (part.run.sorted == NULL) {
+        if (part.run.sorted == nullptr) {
             key_sort_init(&part.sort, position, part.run.count);
         }
         while (!key_sort_is_done(&part.sort)) {
@@ -62,8 +62,9 @@ void changed_keys_fini(struct changed_keys *keys)
 
 static uint64_t position_at(const struct part *part, uint32_t rank)
 {
-    return part->run.sorted != NULL ? revision_view_run_position(&part->run, rank)
-                                    : part->sort.first + key_sort_get(&part->sort, rank);
+    return part->run.sorted != nullptr
+               ? revision_view_run_position(&part->run, rank)
+               : part->sort.first + key_sort_get(&part->sort, rank);
 }
 
 /*

@@ -29,9 +29,9 @@ uint64_t deletion_size_of_item(const struct item *item)
 static uint64_t measure_owned(const struct items *items, struct cs_view key)
 {
     const struct owner *owner = expiries_find_owner(&items->expiries, key);
-    return owner == NULL ? 0
-                         : history_bytes_of(owner->owned_count, owner->owned_bytes) +
-                               owner->owned_count * key.bytes;
+    return owner == nullptr ? 0
+                            : history_bytes_of(owner->owned_count, owner->owned_bytes) +
+                                  owner->owned_count * key.bytes;
 }
 
 /* False: the work is used up before the end of the range. */
@@ -49,7 +49,7 @@ static bool measure_range(struct deletion_size *size,
     struct item *item =
         is_new ? items_find_from(items, range.key)
                : items_find_after(items, view_of(size->after, size->after_bytes));
-    for (; item != NULL && range_reaches(range, item_key(item));
+    for (; item != nullptr && range_reaches(range, item_key(item));
          item = items_next(item)) {
         const struct cs_view owner = item_view(item).owner;
         const bool counts_with_owner = owner.bytes > 0 && range_has(range, owner);
@@ -78,7 +78,7 @@ static bool measure_step(struct deletion_size *size,
         return measure_range(size, items, operation_range(step), work);
     }
     const struct item *item = items_find(items, step->key);
-    if (item != NULL && (effect == EFFECT_DELETES || effect == EFFECT_STORES)) {
+    if (item != nullptr && (effect == EFFECT_DELETES || effect == EFFECT_STORES)) {
         size->branch_bytes += deletion_size_of_item(item);
         size->branch_bytes +=
             effect == EFFECT_DELETES ? measure_owned(items, step->key) : 0;

@@ -33,7 +33,7 @@ KEY_TREE_DEFINE(deletion_tree, deletion, key_of);
 
 void deletions_init(struct deletions *deletions)
 {
-    *deletions = (struct deletions){0};
+    *deletions = (struct deletions){};
     RB_INIT(&deletions->tree);
     TAILQ_INIT(&deletions->queue);
 }
@@ -68,7 +68,7 @@ void deletions_add(struct deletions *deletions,
     memcpy(deletion->key, key.data, key.bytes);
     const struct deletion *duplicate =
         RB_INSERT(deletion_tree, &deletions->tree, deletion);
-    CHECK(duplicate == NULL); // deletions_drop()
+    CHECK(duplicate == nullptr); // deletions_drop()
     TAILQ_INSERT_TAIL(&deletions->queue, deletion, by_revision);
     deletions->bytes += HEAD_BYTES + key.bytes;
     while (deletions->bytes > LIMIT_DELETIONS_BYTES) {
@@ -79,7 +79,7 @@ void deletions_add(struct deletions *deletions,
 void deletions_forget(struct deletions *deletions, uint64_t revision)
 {
     struct deletion *deletion = TAILQ_FIRST(&deletions->queue);
-    while (deletion != NULL && deletion->revision <= revision) {
+    while (deletion != nullptr && deletion->revision <= revision) {
         struct deletion *next = TAILQ_NEXT(deletion, by_revision);
         remove_one(deletions, deletion);
         deletion = next;
@@ -92,7 +92,7 @@ uint64_t deletions_drop(struct deletions *deletions,
                         enum change_reason *out_reason)
 {
     struct deletion *deletion = deletion_tree_find(&deletions->tree, key);
-    if (deletion == NULL) {
+    if (deletion == nullptr) {
         return 0;
     }
     uint64_t revision = deletion->revision;
@@ -106,13 +106,13 @@ bool deletions_next(const struct deletions *deletions,
                     struct kv_deletion *out_deletion)
 {
     const struct deletion *first = deletion_tree_find_from(&deletions->tree, from);
-    if (first != NULL) {
+    if (first != nullptr) {
         *out_deletion = (struct kv_deletion){.key = key_of(first),
                                              .revision = first->revision,
                                              .reason = (enum change_reason)first->reason,
                                              .author = first->author};
     }
-    return first != NULL;
+    return first != nullptr;
 }
 
 /* ---- as records ---------------------------------------------------------------------- */
@@ -121,11 +121,11 @@ void deletions_save(const struct deletions *deletions,
                     struct author_numbers *numbers,
                     struct cs_buffer *out)
 {
-    const struct deletion *deletion = NULL;
+    const struct deletion *deletion = nullptr;
     TAILQ_FOREACH(deletion, &deletions->queue, by_revision)
     {
         const uint64_t author =
-            numbers != NULL ? author_save(deletion->author, numbers) : 0;
+            numbers != nullptr ? author_save(deletion->author, numbers) : 0;
         const uint64_t words[RECORD_WORDS] = {
             deletion->revision, deletion->reason | author << 32, deletions->forgotten};
         kv_record_put_mixed(out, KV_RECORD_DELETION, words, RECORD_WORDS,
@@ -138,12 +138,12 @@ bool deletions_load(struct deletions *deletions,
                     const struct author_list *authors)
 {
     uint64_t words[RECORD_WORDS];
-    struct author *author = NULL;
-    struct cs_view key = {0};
+    struct author *author = nullptr;
+    struct cs_view key = {};
     if (!kv_record_take_mixed(fields, words, RECORD_WORDS, &key) || key.bytes < 1 ||
         key.bytes > LIMIT_KEY_BYTES || (uint32_t)words[1] >= CHANGE_REASONS ||
         !author_list_find(authors, words[1] >> 32, &author) || words[2] > words[0] ||
-        deletion_tree_find(&deletions->tree, key) != NULL) {
+        deletion_tree_find(&deletions->tree, key) != nullptr) {
         return false;
     }
     deletions_add(deletions, &(struct kv_item){.key = key, .author = author}, words[0],

@@ -109,7 +109,7 @@ static struct chain find_chain(const struct history *history,
 {
     const uint64_t revision = change->old->modified_revision;
     if (revision <= history->floor || history->tail == history->end) {
-        return (struct chain){0};
+        return (struct chain){};
     }
     const uint64_t number = find_block(history, revision);
     uint32_t *bucket = bucket_of(history, number, change->item->key, revision);
@@ -133,7 +133,7 @@ struct header *history_find_successor(const struct history *history,
         }
         link = later->next;
     }
-    return NULL;
+    return nullptr;
 }
 
 /* ---- appending ----------------------------------------------------------------------- */
@@ -181,7 +181,7 @@ static inline struct header header_of(const struct history_change *change)
         .is_wide = (created_age | modified_age | old.version) > UINT32_MAX,
         .has_ttl = change->item->ttl_ms != 0,
         .has_old_extras = extras_bytes(change->old) > 0,
-        .has_authors = change->item->author != NULL || change->old->author != NULL,
+        .has_authors = change->item->author != nullptr || change->old->author != nullptr,
         .is_erased = change->is_old_value_erased,
         .is_restored = change->is_restored,
     };
@@ -227,7 +227,7 @@ static bool should_take(const struct history *history,
 {
     const uint64_t bytes = history_last_bytes(history);
     return change->old->key.bytes + change->old->value.bytes >= TAKEN_BYTES_MIN &&
-           change->old_item != NULL &&
+           change->old_item != nullptr &&
            (bytes > COPIED_BYTES_MAX || bytes > history->limits.bytes_max / 4);
 }
 
@@ -316,7 +316,7 @@ struct history_appended history_append(struct history *history,
     }
     struct header *added = add_record(history, &header, change);
     // Making room may have dropped the put, and freed its block.
-    if (chain.bucket != NULL && change->old->modified_revision > history->floor) {
+    if (chain.bucket != nullptr && change->old->modified_revision > history->floor) {
         added->next = *chain.bucket;
         *chain.bucket = (uint32_t)(history->end - chain.first);
     }
@@ -442,7 +442,7 @@ struct history_record history_read_old(const struct history *history, uint64_t p
                                   .author = authors.of_old_item};
     record.is_old_value_lost = !read_old_value(header, &record.old);
     if (!record.is_old_value_lost && header_is_erased(history, header)) {
-        record.old.value = view_of(NULL, 0);
+        record.old.value = view_of(nullptr, 0);
         record.is_old_value_lost = record.is_old_value_erased = true;
     }
     return record;
@@ -457,18 +457,18 @@ struct history_record history_read(const struct history *history, uint64_t posit
     }
     const struct header *later =
         history_find_successor(history, header_at(history, position));
-    struct kv_item written = {0};
-    if (later != NULL) {
+    struct kv_item written = {};
+    if (later != nullptr) {
         bool is_there = read_old_value(later, &written);
         CHECK(is_there);
         record.is_value_erased = header_is_erased(history, later);
     } else {
         const struct item *item =
             hash_index_find(&history->items->index, record.item.key);
-        CHECK(item != NULL && item->modified_revision == record.revision);
+        CHECK(item != nullptr && item->modified_revision == record.revision);
         written = item_view(item);
     }
-    record.item.value = record.is_value_erased ? view_of(NULL, 0) : written.value;
+    record.item.value = record.is_value_erased ? view_of(nullptr, 0) : written.value;
     record.item.lease = written.lease;
     record.item.owner = written.owner;
     return record;

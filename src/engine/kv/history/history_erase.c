@@ -45,7 +45,7 @@ uint64_t history_erase_continue(struct history *history, uint64_t work_max)
     history->erasing_position = position;
     if (position == history->end) {
         buffer_fini(&history->erasing_key);
-        history->erasing_key = (struct cs_buffer){0};
+        history->erasing_key = (struct cs_buffer){};
         history->erasing_position = 0;
     }
     return work;

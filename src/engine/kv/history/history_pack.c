@@ -32,7 +32,7 @@ enum { LOST = 1, ERASED = 2 }; // at IS_LOST_AT
 
 static bool has_authors(const struct history_record *record)
 {
-    return record->item.author != NULL || record->old.author != NULL;
+    return record->item.author != nullptr || record->old.author != nullptr;
 }
 
 static size_t packed_bytes(const struct history_record *record)
@@ -60,7 +60,7 @@ struct history_span history_span_between(const struct history *history,
 static uint8_t *pack_author(const struct author *author, uint8_t *to)
 {
     store_u32(to, (uint32_t)author_name(author).bytes);
-    to[IS_CHILD_AT] = author != NULL && author->team != author;
+    to[IS_CHILD_AT] = author != nullptr && author->team != author;
     return store_view(to + AUTHOR_HEAD_BYTES, author_name(author));
 }
 
@@ -178,7 +178,7 @@ take_author(struct authors *authors, struct cs_view *rest, struct author **out_a
     const uint8_t *head = take_view(rest, AUTHOR_HEAD_BYTES).data;
     const struct cs_view name = take_view(rest, load_u32(head));
     *out_author = authors_take(authors, name, head[IS_CHILD_AT] != 0);
-    return *out_author != NULL || name.bytes == 0;
+    return *out_author != nullptr || name.bytes == 0;
 }
 
 static void append(struct history *history, const struct history_record *record)
@@ -246,13 +246,13 @@ static bool has_new_value(const struct kv *kv, uint64_t position)
 {
     const struct history *history = &kv->history;
     const struct history_record record = history_read_old(history, position);
-    struct kv_item next = {0};
+    struct kv_item next = {};
     if (record.reason != REASON_WRITTEN) {
         return true;
     }
     const struct header *later =
         history_find_successor(history, header_at(history, position));
-    if (later != NULL) {
+    if (later != nullptr) {
         return (later->is_erased || later->old_value_bytes == record.item.value.bytes) &&
                (later->place != VALUE_NOWHERE ||
                 (later->old_value_bytes == 0 && !later->has_old_extras));

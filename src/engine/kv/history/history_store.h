@@ -151,7 +151,7 @@ static inline size_t extras_offset(const struct header *header)
 
 static inline struct author_pair header_authors(const struct header *header)
 {
-    struct author_pair authors = {0};
+    struct author_pair authors = {};
     if (header->has_authors) {
         memcpy(&authors, (const uint8_t *)header + authors_offset(header),
                sizeof authors);

@@ -99,7 +99,7 @@ static uint64_t free_record(struct history *history)
     uint64_t work = WORK_OF_VISIT + header->key_bytes / WORK_COPIED_BYTES;
     if (history->spared_count > 0 && header->reason == REASON_WRITTEN) {
         struct header *later = history_find_successor(history, header);
-        work += later != NULL && later->is_spared ? free_old_value(history, later) : 0;
+        work += later != nullptr && later->is_spared ? free_old_value(history, later) : 0;
     }
     work += free_old_value(history, header);
     if (header->is_key_apart) {
@@ -314,8 +314,8 @@ uint64_t history_make_room(struct history *history, const struct history_need *n
 static bool has_spare_chunks(const struct history *history, uint64_t time_ms)
 {
     return time_ms > history->last_ms + IDLE_MS &&
-           (history->records.spare != NULL || history->values.spare != NULL ||
-            history->blocks.spare != NULL);
+           (history->records.spare != nullptr || history->values.spare != nullptr ||
+            history->blocks.spare != nullptr);
 }
 
 bool history_needs_trim(const struct history *history, uint64_t time_ms)

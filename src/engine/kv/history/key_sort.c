@@ -46,7 +46,7 @@ void key_sort_fini(struct key_sort *sort)
 {
     free(sort->words);
     buffer_fini(&sort->groups);
-    *sort = (struct key_sort){0};
+    *sort = (struct key_sort){};
 }
 
 static struct cs_view rest_of_key(const struct key_sort *sort,
@@ -104,7 +104,7 @@ static void sort_by_insertion(uint64_t *words, uint32_t count)
 static void
 sort_by_byte(uint64_t *words, uint64_t *scratch, uint32_t count, unsigned shift)
 {
-    uint32_t starts[256 + 1] = {0};
+    uint32_t starts[256 + 1] = {};
     for (uint32_t i = 0; i < count; i++) {
         starts[(uint8_t)(words[i] >> shift) + 1]++;
     }

@@ -85,7 +85,7 @@ static struct run *get_run(struct past_index *index, uint64_t first, uint32_t co
 {
     struct run wanted = {.first = first, .count = count};
     struct run *run = RB_FIND(run_tree, &index->runs, &wanted);
-    if (run == NULL) {
+    if (run == nullptr) {
         run = alloc_bytes(run_bytes(count));
         *run = wanted;
         key_sort_init(&run->sort, first, count);
@@ -126,7 +126,7 @@ static void finish_run(struct run *run, const struct history *history)
     int32_t growth = 0;
     run->last_revision = history_revision(history, run->first + run->count - 1);
     run->groups = (struct group *)(void *)(run->entries + run->count);
-    run->groups[0] = (struct group){0};
+    run->groups[0] = (struct group){};
     for (uint32_t i = 0; i < run->count; i++) {
         const uint16_t offset = key_sort_get(&run->sort, i);
         struct group *group = &run->groups[i / GROUP_ENTRIES];
@@ -180,7 +180,7 @@ void revision_view_index_destroy(struct past_index **index)
         remove_run(*index, RB_ROOT(&(*index)->runs));
     }
     free(*index);
-    *index = NULL;
+    *index = nullptr;
 }
 
 uint64_t revision_view_index_bytes(const struct past_index *index)
@@ -195,24 +195,24 @@ static struct run *find_useless(const struct history *history, uint64_t time_ms)
     struct run *run = RB_MIN(run_tree, &index->runs);
     bool is_unused = index->walk_count == 0 && !index->was_used &&
                      time_ms > index->used_ms + UNUSED_MS;
-    return run != NULL && (is_unused || run->first < history->first) ? run : NULL;
+    return run != nullptr && (is_unused || run->first < history->first) ? run : nullptr;
 }
 
 bool revision_view_index_needs_trim(const struct history *history, uint64_t time_ms)
 {
-    return find_useless(history, time_ms) != NULL;
+    return find_useless(history, time_ms) != nullptr;
 }
 
 uint64_t
 revision_view_index_trim(struct history *history, uint64_t time_ms, uint64_t work_max)
 {
     struct past_index *index = history->index;
-    struct run *run = NULL;
+    struct run *run = nullptr;
     uint64_t work = 0;
     index->used_ms = index->was_used ? time_ms : index->used_ms;
     index->was_used = false;
     // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the removal unlinks the run
-    while (work < work_max && (run = find_useless(history, time_ms)) != NULL) {
+    while (work < work_max && (run = find_useless(history, time_ms)) != nullptr) {
         work += WORK_OF_STEP + run_bytes(run->count) / WORK_COPIED_BYTES;
         remove_run(index, run);
     }
@@ -311,7 +311,7 @@ find_entry(const struct revision_view_walk *walk, const struct run *run, int pla
 static uint64_t add_run(struct revision_view_walk *walk, uint32_t count)
 {
     struct run *run = get_run(walk->history->index, walk->position, count);
-    if (run->groups == NULL) {
+    if (run->groups == nullptr) {
         return build_run(run, walk->history);
     }
     struct cursor cursor = {.run = run,
@@ -402,11 +402,11 @@ void revision_view_walk_init(struct revision_view_walk *walk,
 
 void revision_view_walk_fini(struct revision_view_walk *walk)
 {
-    if (walk->history != NULL) {
+    if (walk->history != nullptr) {
         walk->history->index->walk_count--;
     }
     buffer_fini(&walk->heap);
-    *walk = (struct revision_view_walk){0};
+    *walk = (struct revision_view_walk){};
 }
 
 bool revision_view_walk_is_lost(const struct revision_view_walk *walk)
@@ -424,7 +424,7 @@ void revision_view_walk_advance(struct revision_view_walk *walk)
 {
     struct cursor cursor = *cursors_of(walk);
     cursor.at++;
-    if (cursor.run == NULL || !settle(walk, &cursor)) {
+    if (cursor.run == nullptr || !settle(walk, &cursor)) {
         walk->heap.bytes -= sizeof cursor;
         cursor = cursors_of(walk)[walk->heap.bytes / sizeof cursor];
     }
@@ -455,7 +455,7 @@ uint64_t revision_view_skip(const struct history *history,
     }
     struct run *run = get_run(history->index, position, count);
     history->index->was_used = true;
-    if (run->groups == NULL) {
+    if (run->groups == nullptr) {
         *work += build_run(run, history);
         return position;
     }
@@ -485,7 +485,7 @@ bool revision_view_find_run(const struct history *history,
     struct run *run = get_run(history->index, position, count);
     history->index->was_used = true;
     *out_run = (struct revision_view_run){run, count};
-    const bool is_built = run->groups != NULL;
+    const bool is_built = run->groups != nullptr;
     *work += is_built ? WORK_OF_VISIT : build_run(run, history);
     return is_built;
 }
@@ -539,7 +539,7 @@ struct item *revision_view_walk_skip_new(const struct revision_view_walk *walk,
     while (stride >= walk->skip_count && *work < work_max) {
         struct item *last =
             item_tree_find_rank(tree, item_tree_rank(tree, item) + stride);
-        bool skips = last != NULL && last->created_revision > walk->revision &&
+        bool skips = last != nullptr && last->created_revision > walk->revision &&
                      was_empty(walk, &(struct gap){item, last, stride}, work_max, work);
         item = skips ? last : item;
         is_growing = is_growing && skips;

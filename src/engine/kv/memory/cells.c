@@ -103,8 +103,8 @@ static uint8_t *cell_at(struct slab *slab, size_t index)
 static void open_slab(struct cell_class *class, struct slab *slab)
 {
     struct slab *first = class->open;
-    slab->next = first == NULL ? slab : first;
-    slab->previous = first == NULL ? slab : first->previous;
+    slab->next = first == nullptr ? slab : first;
+    slab->previous = first == nullptr ? slab : first->previous;
     slab->next->previous = slab;
     slab->previous->next = slab;
     class->open = slab;
@@ -115,7 +115,7 @@ static void close_slab(struct cell_class *class, struct slab *slab)
     slab->previous->next = slab->next;
     slab->next->previous = slab->previous;
     if (class->open == slab) {
-        class->open = slab->next == slab ? NULL : slab->next;
+        class->open = slab->next == slab ? nullptr : slab->next;
     }
 }
 
@@ -163,7 +163,7 @@ static inline void *take_cell(struct cells *cells, struct cell_class *class)
 {
     struct slab *slab = class->open;
     void *cell = slab->free;
-    if (cell != NULL) {
+    if (cell != nullptr) {
         slab->free = slab->free->next;
     } else {
         cell = cell_at(slab, slab->touched_count++);
@@ -210,7 +210,7 @@ void *cells_take(struct cells *cells, enum cell_kind kind, size_t bytes)
     }
     struct shape shape = shape_of(bytes);
     uint32_t class_index = (uint32_t)kind * CELLS_CLASSES + shape.class_index;
-    if (cells->classes[class_index].open == NULL) {
+    if (cells->classes[class_index].open == nullptr) {
         add_slab(cells, class_index, shape);
     }
     return take_cell(cells, &cells->classes[class_index]);
@@ -256,7 +256,7 @@ empty_slab(struct cells *cells, const struct cell_mover *mover, uint64_t work)
     const enum cell_kind kind = (enum cell_kind)(slab->class_index / CELLS_CLASSES);
     bool is_free[SLAB_CELLS_MAX];
     memset(is_free, 0, slab->touched_count * sizeof is_free[0]);
-    for (const struct cell *cell = slab->free; cell != NULL; cell = cell->next) {
+    for (const struct cell *cell = slab->free; cell != nullptr; cell = cell->next) {
         size_t index =
             (size_t)((const uint8_t *)cell - cell_at(slab, 0)) / slab->cell_bytes;
         CHECK(index < slab->touched_count && !is_free[index]);

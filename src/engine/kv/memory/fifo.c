@@ -38,9 +38,9 @@ static void cut(struct fifo *fifo, struct fifo_chunk *chunk, size_t bytes)
 
 void fifo_shrink(struct fifo *fifo)
 {
-    if (fifo->spare != NULL) {
+    if (fifo->spare != nullptr) {
         cut(fifo, fifo->spare, 0);
-        fifo->spare = NULL;
+        fifo->spare = nullptr;
     }
 }
 
@@ -48,7 +48,7 @@ static void *map(size_t bytes, int flags)
 {
     flags |= MAP_PRIVATE | MAP_ANONYMOUS;
     // cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no file
-    void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
+    void *memory = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
     if (memory == MAP_FAILED) {
         alloc_fail();
     }
@@ -65,17 +65,17 @@ static struct fifo_chunk *take_chunk(struct fifo *fifo, size_t block_bytes)
     size_t bytes_max = fifo->may_be_huge ? CHUNK_BYTES_MAX : SMALL_CHUNK_BYTES_MAX;
     bytes = bytes > bytes_max || is_huge ? bytes_max : bytes;
     struct fifo_chunk *chunk = fifo->spare;
-    if (chunk != NULL && chunk->bytes >= sizeof *chunk + block_bytes &&
+    if (chunk != nullptr && chunk->bytes >= sizeof *chunk + block_bytes &&
         chunk->bytes >= bytes / 4) {
-        fifo->spare = NULL;
+        fifo->spare = nullptr;
         return chunk;
     }
     fifo_shrink(fifo);
     bytes = bytes < block_bytes ? block_bytes : bytes - bytes % block_bytes;
     bytes = is_huge ? HUGE_PAGE_BYTES : round_to_pages(sizeof *chunk + bytes);
     // One call is cheaper than a fault for each page. The first chunk may never fill.
-    chunk =
-        is_huge ? huge_take_page() : map(bytes, fifo->newest != NULL ? MAP_POPULATE : 0);
+    chunk = is_huge ? huge_take_page()
+                    : map(bytes, fifo->newest != nullptr ? MAP_POPULATE : 0);
     fifo->bytes += bytes;
     chunk->bytes = bytes;
     return chunk;
@@ -89,7 +89,7 @@ void fifo_add_chunk(struct fifo *fifo, size_t bytes)
                                  .used_bytes = sizeof *chunk,
                                  .freed_bytes = sizeof *chunk};
     fifo->newest = chunk;
-    if (full == NULL) {
+    if (full == nullptr) {
         fifo->oldest = chunk;
         return;
     }
@@ -106,7 +106,7 @@ void fifo_remove_chunk(struct fifo *fifo)
     CHECK(chunk->freed_bytes == chunk->used_bytes);
     fifo->oldest = chunk->next;
     if (chunk == fifo->newest) {
-        fifo->newest = NULL;
+        fifo->newest = nullptr;
     } else {
         fifo->gap_bytes -= chunk->bytes - chunk->used_bytes;
     }
@@ -116,7 +116,7 @@ void fifo_remove_chunk(struct fifo *fifo)
 
 void fifo_fini(struct fifo *fifo)
 {
-    while (fifo->oldest != NULL) {
+    while (fifo->oldest != nullptr) {
         fifo_pop(fifo, fifo->oldest->used_bytes - fifo->oldest->freed_bytes);
     }
     fifo_shrink(fifo);

@@ -33,7 +33,8 @@ void fifo_remove_chunk(struct fifo *fifo);
 /* `bytes` is not 0. Blocks are aligned to 8 bytes if all sizes are multiples of that. */
 static inline void *fifo_push(struct fifo *fifo, size_t bytes)
 {
-    if (fifo->newest == NULL || bytes > fifo->newest->bytes - fifo->newest->used_bytes) {
+    if (fifo->newest == nullptr ||
+        bytes > fifo->newest->bytes - fifo->newest->used_bytes) {
         fifo_add_chunk(fifo, bytes);
     }
     uint8_t *block = (uint8_t *)fifo->newest + fifo->newest->used_bytes;

@@ -27,7 +27,7 @@ void *huge_map_aligned(void)
     const int flags = MAP_PRIVATE | MAP_ANONYMOUS;
     const size_t bytes = 2 * (size_t)HUGE_PAGE_BYTES;
     // cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no descriptor
-    uint8_t *start = mmap(NULL, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
+    uint8_t *start = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
     if (start == MAP_FAILED) {
         alloc_fail();
     }
@@ -61,8 +61,8 @@ static void prepare_next(void *unused)
 
 void *huge_take_page(void)
 {
-    void *page = atomic_exchange(&next_page, NULL);
-    if (page != NULL || !atomic_exchange(&has_ordered, true)) {
+    void *page = atomic_exchange(&next_page, nullptr);
+    if (page != nullptr || !atomic_exchange(&has_ordered, true)) {
         struct task *task = task_new(prepare_next, 0);
         int error = 0;
         task_start(task);
@@ -71,7 +71,7 @@ void *huge_take_page(void)
         }
         task_destroy(&task);
     }
-    return page != NULL ? page : map_resident();
+    return page != nullptr ? page : map_resident();
 }
 
 void huge_release(void *memory, size_t bytes)

@@ -158,7 +158,7 @@ uint64_t pages_release(struct pages *pages)
     }
     struct spare_run *spare = LIST_FIRST(&pool->spare);
     uint64_t before = pages->resident_bytes;
-    CHECK(spare != NULL);
+    CHECK(spare != nullptr);
     if (spare->run.region->used_count == 0) {
         remove_region(pages, spare->run.region);
     } else {
@@ -185,12 +185,12 @@ static struct run *take_run(struct pages *pages, uint32_t size)
         add_region(pages, size);
     }
     struct spare_run *spare = LIST_FIRST(&pool->spare);
-    if (spare != NULL) {
+    if (spare != nullptr) {
         remove_spare(pages, spare);
         return &spare->run;
     }
     struct page_region *region = LIST_FIRST(&pool->open);
-    CHECK(region != NULL);
+    CHECK(region != nullptr);
     struct run *run = run_at(region, (uint32_t)__builtin_ctz(region->absent_mask));
     region->absent_mask &= region->absent_mask - 1;
     if (region->absent_mask == 0) {

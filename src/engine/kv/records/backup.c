@@ -20,7 +20,7 @@ static void drop_key(struct cs_view fields, struct cs_buffer *out)
 {
     const uint64_t level = LEVEL_ACCOUNTS;
     uint64_t words[AUTH_WORDS];
-    struct cs_view key = {0};
+    struct cs_view key = {};
     if (!kv_record_take_mixed(fields, words, AUTH_WORDS, &key) ||
         key.bytes != LOGIN_KEY_BYTES) {
         return;

@@ -9,12 +9,12 @@ void kv_import_lease(struct kv *kv, const struct kv_lease *lease)
 
 bool kv_import_has_lease(const struct kv *kv, uint64_t id)
 {
-    return leases_find(&kv->items.leases, id) != NULL;
+    return leases_find(&kv->items.leases, id) != nullptr;
 }
 
 bool kv_import_item(struct kv *kv, const struct kv_item *item)
 {
-    struct item *last = NULL;
+    struct item *last = nullptr;
     return items_load(&kv->items, item, &last);
 }
 
@@ -52,8 +52,8 @@ kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mark, uint64_t forgo
 
 struct cs_digest kv_import_digest(const struct kv *kv)
 {
-    struct cs_buffer records = {0};
-    deletions_save(&kv->deletions, NULL, &records);
+    struct cs_buffer records = {};
+    deletions_save(&kv->deletions, nullptr, &records);
     struct cs_digest digest = kv_digest(kv);
     digest_add(&digest, digest_128(records.data, records.bytes, kv->deletions.forgotten));
     buffer_fini(&records);

@@ -46,7 +46,7 @@ static bool load_totals(struct kv_load *load, struct cs_view fields)
 /* Until the totals are loaded the revision is 0, so every item is refused. */
 static bool load_item(struct kv_load *load, const struct state_record *record)
 {
-    struct kv_item item = {0};
+    struct kv_item item = {};
     if (!kv_record_take_item(record, &item) || item.created_revision == 0 ||
         item.created_revision > item.modified_revision ||
         item.modified_revision > load->kv->revision) {
@@ -71,7 +71,7 @@ static bool load_lease(struct kv_load *load, struct cs_view fields)
         return false;
     }
     const struct lease *duplicate = leases_find(leases, terms.id);
-    if (duplicate != NULL && duplicate->terms.ttl_ms != 0) {
+    if (duplicate != nullptr && duplicate->terms.ttl_ms != 0) {
         return false;
     }
     (void)leases_add(leases, &terms);
@@ -190,14 +190,14 @@ static const char *load_record(struct kv_load *load, const struct state_record *
     default:
         return "it has records of an unknown type: a later release wrote it";
     }
-    return is_valid ? NULL : "a record in it is damaged";
+    return is_valid ? nullptr : "a record in it is damaged";
 }
 
 const char *kv_load_records(struct kv_load *load, struct cs_view records)
 {
     struct cs_view rest = records;
-    struct state_record record = {0};
-    while (load->refusal == NULL && rest.bytes > 0) {
+    struct state_record record = {};
+    while (load->refusal == nullptr && rest.bytes > 0) {
         load->refusal = state_record_take(&rest, &record) ? load_record(load, &record)
                                                           : "a record in it is cut off";
     }
@@ -218,20 +218,20 @@ static bool is_complete(const struct kv_load *load)
 const char *kv_load_end(struct kv_load **load, struct kv **out_kv)
 {
     const char *refusal = (*load)->refusal;
-    if (refusal == NULL && !is_complete(*load)) {
+    if (refusal == nullptr && !is_complete(*load)) {
         refusal = "records are missing in it, or their digest is wrong";
     }
     author_list_fini(&(*load)->authors);
-    if (refusal != NULL) {
+    if (refusal != nullptr) {
         kv_destroy(&(*load)->kv);
     } else {
         items_finish_load(&(*load)->kv->items);
     }
-    if (refusal == NULL && !(*load)->has_deletions) { // old data, saved at LEVEL_PLAIN
+    if (refusal == nullptr && !(*load)->has_deletions) { // old data, saved at LEVEL_PLAIN
         deletions_forget(&(*load)->kv->deletions, (*load)->kv->revision);
     }
     *out_kv = (*load)->kv;
     free(*load);
-    *load = NULL;
+    *load = nullptr;
     return refusal;
 }

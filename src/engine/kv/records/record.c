@@ -99,7 +99,7 @@ void kv_record_put_item(struct cs_buffer *out, const struct kv_item *item)
         item->owner.bytes,
     };
     size_t bytes = author_bytes + item->key.bytes + item->owner.bytes + item->value.bytes;
-    uint8_t *at = NULL;
+    uint8_t *at = nullptr;
     if (item->lease != 0) {
         const uint64_t leased[LEASED_WORDS] = {KV_LATER_LEASED, words[0],    words[1],
                                                words[2],        item->lease, key_size};
@@ -135,7 +135,7 @@ static uint32_t take_author(uint64_t *key_size, struct cs_view *data)
 static bool take_leased(struct cs_view fields, struct kv_item *out_item)
 {
     uint64_t words[LEASED_WORDS];
-    struct cs_view data = {0};
+    struct cs_view data = {};
     if (!kv_record_take_mixed(fields, words, LEASED_WORDS, &data)) {
         return false;
     }
@@ -163,8 +163,8 @@ bool kv_record_take_item(const struct state_record *record, struct kv_item *out_
         return take_leased(record->fields, out_item);
     }
     bool is_plain = record->type == KV_RECORD_ITEM;
-    uint64_t words[EXPIRING_WORDS] = {0};
-    struct cs_view data = {0};
+    uint64_t words[EXPIRING_WORDS] = {};
+    struct cs_view data = {};
     if (!kv_record_take_mixed(record->fields, words,
                               is_plain ? ITEM_WORDS : EXPIRING_WORDS, &data) ||
         (is_plain && data.bytes < KEY_SIZE_BYTES)) {
@@ -221,14 +221,14 @@ void kv_record_put_lease(struct cs_buffer *out,
 
 uint64_t kv_record_lease_author(struct cs_view fields)
 {
-    uint64_t words[LEASE_WORDS + 2] = {0};
+    uint64_t words[LEASE_WORDS + 2] = {};
     (void)kv_record_take_words(fields, words, LEASE_WORDS + 2);
     return words[LEASE_WORDS];
 }
 
 bool kv_record_take_lease(struct cs_view fields, struct kv_lease *out_lease)
 {
-    uint64_t words[LEASE_WORDS + 2] = {0};
+    uint64_t words[LEASE_WORDS + 2] = {};
     const size_t count = kv_record_take_words(fields, words, LEASE_WORDS + 2);
     const bool is_whole = count == count_lease_words(words);
     *out_lease = (struct kv_lease){.id = words[1],

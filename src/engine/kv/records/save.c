@@ -35,7 +35,7 @@ struct save {
 
 void kv_save_begin(struct kv *kv, struct cs_buffer *out)
 {
-    CHECK(kv->save == NULL);
+    CHECK(kv->save == nullptr);
     struct save *save = alloc_zeroed(1, sizeof(*save));
     save->out = out;
     save->authors = (struct author_numbers){.out = out, .save = ++kv->save_count};
@@ -84,7 +84,7 @@ static void append_item(struct save *save, const struct item *item)
     size_t at = save->out->bytes;
     kv_record_put_item(save->out, &view);
     struct cs_view rest = view_of(save->out->data + at, save->out->bytes - at);
-    struct state_record record = {0};
+    struct state_record record = {};
     CHECK(state_record_take(&rest, &record));
     CHECK(kv_record_take_item(&record, &view));
     view.author = item_author(item);
@@ -102,7 +102,7 @@ static bool is_unsaved(const struct kv *kv, const struct item *item)
 void save_before_change(const struct kv *kv, const struct item *item)
 {
     struct save *save = kv->save;
-    if (save == NULL || !is_unsaved(kv, item)) {
+    if (save == nullptr || !is_unsaved(kv, item)) {
         return;
     }
     if (view_compare(item_key(item), view_of(save->key, save->key_bytes)) > 0) {
@@ -122,7 +122,7 @@ size_t save_ahead(const struct kv *kv, struct item *item)
 
 void save_lease(const struct kv *kv, struct lease *lease)
 {
-    if (kv->save != NULL && lease->saved != (uint32_t)kv->save_count) {
+    if (kv->save != nullptr && lease->saved != (uint32_t)kv->save_count) {
         lease->saved = (uint32_t)kv->save_count;
         const uint32_t author = author_save(lease->terms.author, &kv->save->authors);
         kv_record_put_lease(kv->save->out, &lease->terms, author);
@@ -136,7 +136,7 @@ static size_t append_kept(struct save *save)
     const struct cs_view left =
         view_of(save->kept.data + save->kept_at, save->kept.bytes - save->kept_at);
     struct cs_view rest = left;
-    struct state_record record = {0};
+    struct state_record record = {};
     CHECK(state_record_take(&rest, &record));
     size_t bytes = left.bytes - rest.bytes;
     buffer_append(save->out, left.data, bytes);
@@ -159,9 +159,9 @@ static size_t append_kept(struct save *save)
 static bool append_items(struct kv *kv, size_t bytes)
 {
     struct save *save = kv->save;
-    struct item *last = NULL;
+    struct item *last = nullptr;
     struct item *item = items_find_after(&kv->items, view_of(save->key, save->key_bytes));
-    for (size_t seen_bytes = 0; item != NULL && seen_bytes < bytes;) {
+    for (size_t seen_bytes = 0; item != nullptr && seen_bytes < bytes;) {
         seen_bytes += ITEM_HEAD_BYTES; // skipped items take time too
         if (is_unsaved(kv, item)) {
             append_item(save, item);
@@ -170,11 +170,11 @@ static bool append_items(struct kv *kv, size_t bytes)
         last = item;
         item = items_next(item);
     }
-    if (last != NULL) {
+    if (last != nullptr) {
         save->key_bytes = last->key_bytes;
         memcpy(save->key, last->bytes, last->key_bytes);
     }
-    return item == NULL;
+    return item == nullptr;
 }
 
 static bool is_zero(struct cs_digest digest)
@@ -189,7 +189,7 @@ static bool refill_kept(struct kv *kv)
     if (save->kept.bytes == 0 && !idempotency_save_next(&kv->idempotency)) {
         buffer_fini(&save->kept);
         save->kept = save->deletions;
-        save->deletions = (struct cs_buffer){0};
+        save->deletions = (struct cs_buffer){};
     }
     return save->kept.bytes > 0;
 }
@@ -197,14 +197,14 @@ static bool refill_kept(struct kv *kv)
 enum kv_save_step kv_save_next(struct kv *kv, size_t bytes)
 {
     struct save *save = kv->save;
-    CHECK(save != NULL);
+    CHECK(save != nullptr);
     size_t done_bytes = 0;
     while (done_bytes < bytes && refill_kept(kv)) {
         done_bytes += append_kept(save);
     }
-    struct lease *lease = NULL;
+    struct lease *lease = nullptr;
     while (done_bytes < bytes &&
-           (lease = leases_find_after(&kv->items.leases, save->lease_id)) != NULL) {
+           (lease = leases_find_after(&kv->items.leases, save->lease_id)) != nullptr) {
         save_lease(kv, lease);
         save->lease_id = lease->terms.id;
         done_bytes += sizeof *lease; // more than its record, for the search
@@ -220,16 +220,16 @@ enum kv_save_step kv_save_next(struct kv *kv, size_t bytes)
 
 bool kv_is_saving(const struct kv *kv)
 {
-    return kv->save != NULL;
+    return kv->save != nullptr;
 }
 
 void kv_save_abandon(struct kv *kv)
 {
-    if (kv->save != NULL) {
+    if (kv->save != nullptr) {
         idempotency_save_end(&kv->idempotency);
         buffer_fini(&kv->save->kept);
         buffer_fini(&kv->save->deletions);
         free(kv->save);
-        kv->save = NULL;
+        kv->save = nullptr;
     }
 }

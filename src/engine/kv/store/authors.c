@@ -26,7 +26,7 @@ static struct author *
 find_or_add(struct authors *authors, struct author_tree *tree, struct cs_view name)
 {
     struct author *author = author_tree_find(tree, name);
-    if (author == NULL) {
+    if (author == nullptr) {
         author = alloc_bytes(sizeof *author + name.bytes);
         *author = (struct author){.table = authors,
                                   .team = author,
@@ -41,14 +41,14 @@ find_or_add(struct authors *authors, struct author_tree *tree, struct cs_view na
 struct author *authors_take(struct authors *authors, struct cs_view name, bool is_child)
 {
     if (name.bytes == 0 || name.bytes > LIMIT_ACCOUNT_NAME_BYTES) {
-        return NULL;
+        return nullptr;
     }
     if (!is_child) {
         return find_or_add(authors, &authors->teams, name);
     }
     const struct cs_view parent = user_parent_name(name);
     if (parent.bytes == 0) {
-        return NULL;
+        return nullptr;
     }
     struct author *child = find_or_add(authors, &authors->children, name);
     if (child->team == child) {
@@ -59,11 +59,11 @@ struct author *authors_take(struct authors *authors, struct cs_view name, bool i
 
 void author_release(struct author *author)
 {
-    while (author != NULL && --author->references == 0) {
-        struct author *parent = author->team == author ? NULL : author->team;
-        (void)RB_REMOVE(author_tree,
-                        parent == NULL ? &author->table->teams : &author->table->children,
-                        author);
+    while (author != nullptr && --author->references == 0) {
+        struct author *parent = author->team == author ? nullptr : author->team;
+        (void)RB_REMOVE(
+            author_tree,
+            parent == nullptr ? &author->table->teams : &author->table->children, author);
         free(author);
         author = parent;
     }
@@ -90,7 +90,7 @@ void author_count_out(struct author *author, uint64_t key_count, uint64_t bytes)
 
 uint32_t author_save(struct author *author, struct author_numbers *numbers)
 {
-    if (author == NULL) {
+    if (author == nullptr) {
         return 0;
     }
     if (author->saved != numbers->save) {
@@ -116,21 +116,21 @@ bool authors_load(struct authors *authors,
                   struct author_list *list)
 {
     uint64_t words[RECORD_WORDS];
-    struct cs_view name = {0};
+    struct cs_view name = {};
     if (!kv_record_take_mixed(fields, words, RECORD_WORDS, &name) ||
         words[1] != count_listed(list) + 1 || words[2] > 1) {
         return false;
     }
     struct author *author = authors_take(authors, name, words[2] == 1);
     buffer_append(&list->references, (const void *)&author, sizeof(struct author *));
-    return author != NULL;
+    return author != nullptr;
 }
 
 bool author_list_find(const struct author_list *list,
                       uint64_t number,
                       struct author **out_author)
 {
-    *out_author = NULL;
+    *out_author = nullptr;
     if (number > 0 && number <= count_listed(list)) {
         memcpy((void *)out_author,
                // cppcheck-suppress pointerSize ; the list holds pointers
@@ -142,7 +142,7 @@ bool author_list_find(const struct author_list *list,
 
 void author_list_fini(struct author_list *list)
 {
-    struct author *author = NULL;
+    struct author *author = nullptr;
     for (uint64_t number = 1; author_list_find(list, number, &author); number++) {
         author_release(author);
     }
@@ -158,10 +158,10 @@ struct cs_view kv_author_of(const struct kv *kv, const struct command *command)
     }
     if (command->generation != 0) {
         const struct account *account = kv_account_by_id(kv, command->user);
-        return account != NULL ? account->name : view_of(NULL, 0);
+        return account != nullptr ? account->name : view_of(nullptr, 0);
     }
     const struct user *user = users_find_id(&kv->users, command->user);
-    return user != NULL ? user->name : view_of(NULL, 0);
+    return user != nullptr ? user->name : view_of(nullptr, 0);
 }
 
 /* Only tokens have children. */
@@ -173,23 +173,23 @@ static struct cs_view team_of(struct cs_view name, const struct command *command
 
 struct cs_view kv_team_of(const struct kv *kv, const struct command *command)
 {
-    return kv->level < LEVEL_AUTHORS ? view_of(NULL, 0)
+    return kv->level < LEVEL_AUTHORS ? view_of(nullptr, 0)
                                      : team_of(kv_author_of(kv, command), command);
 }
 
 void kv_set_author(struct kv *kv, const struct command *command)
 {
     struct author *last = kv->author;
-    const struct cs_view name = command == NULL || kv->level < LEVEL_AUTHORS
-                                    ? view_of(NULL, 0)
+    const struct cs_view name = command == nullptr || kv->level < LEVEL_AUTHORS
+                                    ? view_of(nullptr, 0)
                                     : kv_author_of(kv, command);
     if (name.bytes == 0) {
-        kv->author = NULL;
+        kv->author = nullptr;
         author_release(last);
         return;
     }
     const bool is_child = team_of(name, command).bytes < name.bytes;
-    if (last == NULL || is_child != (last->team != last) ||
+    if (last == nullptr || is_child != (last->team != last) ||
         view_compare(name, author_name(last)) != 0) {
         kv->author = authors_take(&kv->items.authors, name, is_child);
         author_release(last);
@@ -199,19 +199,19 @@ void kv_set_author(struct kv *kv, const struct command *command)
 uint64_t kv_team_bytes(const struct kv *kv, struct cs_view team)
 {
     const struct author *found = author_tree_find(&kv->items.authors.teams, team);
-    return found != NULL ? found->team_bytes : 0;
+    return found != nullptr ? found->team_bytes : 0;
 }
 
 bool kv_team_after(const struct kv *kv, struct cs_view name, struct kv_team *out_team)
 {
     struct author *team = author_tree_find_from(&kv->items.authors.teams, name);
-    while (team != NULL &&
+    while (team != nullptr &&
            (team->team_bytes == 0 || view_compare(name, author_name(team)) == 0)) {
         team = RB_NEXT(author_tree, &kv->items.authors.teams, team);
     }
-    if (team != NULL) {
+    if (team != nullptr) {
         *out_team =
             (struct kv_team){author_name(team), team->team_key_count, team->team_bytes};
     }
-    return team != NULL;
+    return team != nullptr;
 }

@@ -42,7 +42,8 @@ struct authors { // all zero: empty
 /* Empty for NULL. */
 static inline struct cs_view author_name(const struct author *author)
 {
-    return author == NULL ? view_of(NULL, 0) : view_of(author->name, author->name_bytes);
+    return author == nullptr ? view_of(nullptr, 0)
+                             : view_of(author->name, author->name_bytes);
 }
 
 /*
@@ -54,7 +55,7 @@ struct author *authors_take(struct authors *authors, struct cs_view name, bool i
 /* These two accept NULL. The last release frees the author. */
 static inline struct author *author_hold(struct author *author)
 {
-    if (author != NULL) {
+    if (author != nullptr) {
         author->references++;
     }
     return author;

@@ -49,8 +49,8 @@ void expiries_init(struct expiries *expiries, struct cells *cells)
 
 void expiries_fini(struct expiries *expiries)
 {
-    struct owner *owner = NULL;
-    while ((owner = RB_ROOT(&expiries->owners)) != NULL) {
+    struct owner *owner = nullptr;
+    while ((owner = RB_ROOT(&expiries->owners)) != nullptr) {
         (void)RB_REMOVE(owner_tree, &expiries->owners, owner);
         cells_give(expiries->cells, owner, sizeof *owner + owner->key_bytes);
     }
@@ -74,7 +74,7 @@ struct owner *expiries_find_owner(const struct expiries *expiries, struct cs_vie
 {
     struct owner *owner = RB_ROOT(&expiries->owners);
     int order = 0;
-    while (owner != NULL && (order = compare_names(key, owner_key(owner))) != 0) {
+    while (owner != nullptr && (order = compare_names(key, owner_key(owner))) != 0) {
         owner = order < 0 ? RB_LEFT(owner, links) : RB_RIGHT(owner, links);
     }
     return owner;
@@ -102,7 +102,7 @@ static void drop_owner(struct expiries *expiries, struct owner *owner)
 void expiries_note_deleted(struct expiries *expiries, struct cs_view key)
 {
     struct owner *owner = expiries_find_owner(expiries, key);
-    if (owner != NULL && !owner->is_deleted) {
+    if (owner != nullptr && !owner->is_deleted) {
         owner->is_deleted = true;
         STAILQ_INSERT_TAIL(&expiries->deleted, owner, deleted_next);
     }
@@ -110,8 +110,8 @@ void expiries_note_deleted(struct expiries *expiries, struct cs_view key)
 
 struct owner *expiries_take_deleted(struct expiries *expiries)
 {
-    struct owner *owner = NULL;
-    while ((owner = STAILQ_FIRST(&expiries->deleted)) != NULL) {
+    struct owner *owner = nullptr;
+    while ((owner = STAILQ_FIRST(&expiries->deleted)) != nullptr) {
         STAILQ_REMOVE_HEAD(&expiries->deleted, deleted_next);
         owner->is_deleted = false;
         if (owner->owned_count > 0) {
@@ -119,7 +119,7 @@ struct owner *expiries_take_deleted(struct expiries *expiries)
         }
         drop_owner(expiries, owner); // the request moved its last key to another owner
     }
-    return NULL;
+    return nullptr;
 }
 
 /* ---- expiries ---------------------------------------------------------------------- */
@@ -135,11 +135,11 @@ void expiries_link(struct expiries *expiries, struct expiry *expiry, struct cs_v
     if (expiry->deadline_ms > 0) {
         (void)RB_INSERT(expiry_tree, &expiries->deadlines, expiry);
     }
-    expiry->owner = NULL;
+    expiry->owner = nullptr;
     if (owner.bytes > 0) {
         expiry->owner = expiries_find_owner(expiries, owner);
         expiry->owner =
-            expiry->owner == NULL ? add_owner(expiries, owner) : expiry->owner;
+            expiry->owner == nullptr ? add_owner(expiries, owner) : expiry->owner;
         LIST_INSERT_HEAD(&expiry->owner->owned, expiry, owned);
         expiry->owner->owned_count++;
         expiry->owner->owned_bytes += bytes_of(expiry);
@@ -152,14 +152,14 @@ void expiries_unlink(struct expiries *expiries, struct expiry *expiry)
     if (expiry->deadline_ms > 0) {
         (void)RB_REMOVE(expiry_tree, &expiries->deadlines, expiry);
     }
-    if (owner != NULL) {
+    if (owner != nullptr) {
         LIST_REMOVE(expiry, owned);
         owner->owned_count--;
         owner->owned_bytes -= bytes_of(expiry);
         if (owner->owned_count == 0 && !owner->is_deleted) {
             drop_owner(expiries, owner);
         }
-        expiry->owner = NULL;
+        expiry->owner = nullptr;
     }
 }
 
@@ -186,10 +186,10 @@ void expiries_relink(struct expiries *expiries,
     if (moved->deadline_ms > 0) {
         TREE_RELINK(&expiries->deadlines, old, moved, links);
     }
-    if (moved->owner != NULL) {
+    if (moved->owner != nullptr) {
         struct expiry *next = LIST_NEXT(moved, owned);
         *moved->owned.le_prev = moved;
-        if (next != NULL) {
+        if (next != nullptr) {
             next->owned.le_prev = &LIST_NEXT(moved, owned);
         }
     }
@@ -200,10 +200,10 @@ void expiries_relink_owner(struct expiries *expiries,
                            struct owner *moved)
 {
     struct expiry *expiry = LIST_FIRST(&moved->owned);
-    CHECK(!moved->is_deleted && expiry != NULL);
+    CHECK(!moved->is_deleted && expiry != nullptr);
     TREE_RELINK(&expiries->owners, old, moved, links);
     expiry->owned.le_prev = &LIST_FIRST(&moved->owned);
-    for (; expiry != NULL; expiry = LIST_NEXT(expiry, owned)) {
+    for (; expiry != nullptr; expiry = LIST_NEXT(expiry, owned)) {
         expiry->owner = moved;
     }
 }

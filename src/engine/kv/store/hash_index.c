@@ -32,10 +32,10 @@ void hash_index_init(struct hash_index *index)
 
 void hash_index_fini(struct hash_index *index)
 {
-    for (size_t i = 0; index->segments[i] != NULL; i++) {
+    for (size_t i = 0; index->segments[i] != nullptr; i++) {
         free((void *)index->segments[i]);
     }
-    *index = (struct hash_index){0};
+    *index = (struct hash_index){};
 }
 
 /* ---- buckets ------------------------------------------------------------------------- */
@@ -72,13 +72,13 @@ static struct item *take_chain(const struct hash_index *index, uint64_t number)
 {
     struct item **bucket = bucket_at(index, number);
     struct item *chain = *bucket;
-    *bucket = NULL;
+    *bucket = nullptr;
     return chain;
 }
 
 static void push_chain(const struct hash_index *index, struct item *chain)
 {
-    while (chain != NULL) {
+    while (chain != nullptr) {
         struct item *item = chain;
         chain = item->next_in_bucket;
         push(index, item);
@@ -94,7 +94,7 @@ static uint64_t add_bucket(struct hash_index *index)
             (struct item **)huge_allocate(number * sizeof(struct item *));
         index->mask += number;
     }
-    *bucket_at(index, number) = NULL;
+    *bucket_at(index, number) = nullptr;
     return number;
 }
 
@@ -110,7 +110,7 @@ static void merge(struct hash_index *index)
     struct item *chain = take_chain(index, number);
     if (number - 1 == index->mask >> 1) { // the first one of its segment
         free((void *)index->segments[segment_of(number)]);
-        index->segments[segment_of(number)] = NULL;
+        index->segments[segment_of(number)] = nullptr;
         index->mask >>= 1;
     } else if (number % HUGE_PAGE_BUCKETS == 0) {
         huge_release((void *)bucket_at(index, number), HUGE_PAGE_BYTES);
@@ -141,7 +141,7 @@ static bool has_key(const struct item *item, struct cs_view key)
 struct item *hash_index_find(const struct hash_index *index, struct cs_view key)
 {
     struct item *item = *bucket_of(index, key);
-    while (item != NULL && !has_key(item, key)) {
+    while (item != nullptr && !has_key(item, key)) {
         item = item->next_in_bucket;
     }
     return item;
@@ -172,7 +172,7 @@ void hash_index_prefetch(const struct hash_index *index,
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        searches[i] = (struct search){&keys[i], NULL, bucket_of(index, keys[i])};
+        searches[i] = (struct search){&keys[i], nullptr, bucket_of(index, keys[i])};
         __builtin_prefetch((const void *)searches[i].link);
     }
     while (count > 0) {
@@ -180,9 +180,9 @@ void hash_index_prefetch(const struct hash_index *index,
         for (size_t i = 0; i < count; i++) {
             const struct cs_view *key = searches[i].key;
             const struct item *item = searches[i].item;
-            if (item != NULL && has_key(item, *key)) {
+            if (item != nullptr && has_key(item, *key)) {
                 prefetch_part(item, 0, sizeof *item + key->bytes + item->value_bytes);
-            } else if ((item = *searches[i].link) != NULL) {
+            } else if ((item = *searches[i].link) != nullptr) {
                 prefetch_part(item, offsetof(struct item, next_in_bucket),
                               sizeof *item + key->bytes);
                 searches[left_count++] =
@@ -200,7 +200,7 @@ static struct item **link_to(const struct hash_index *index, const struct item *
 {
     struct item **link = bucket_of(index, item_key(item));
     while (*link != item) {
-        CHECK(*link != NULL);
+        CHECK(*link != nullptr);
         link = &(*link)->next_in_bucket;
     }
     return link;

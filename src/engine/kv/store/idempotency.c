@@ -127,18 +127,18 @@ TREE_DEFINE(entry_tree, entry, links, compare);
 static struct entry *
 find_from(const struct idempotency *table, uint64_t user, struct cs_view key)
 {
-    struct entry *first = NULL;
-    for (struct entry *entry = RB_ROOT(&table->tree); entry != NULL;) {
+    struct entry *first = nullptr;
+    for (struct entry *entry = RB_ROOT(&table->tree); entry != nullptr;) {
         bool is_reached = compare_to(user, key, entry) <= 0;
         first = is_reached ? entry : first;
         entry = is_reached ? RB_LEFT(entry, links) : RB_RIGHT(entry, links);
     }
-    return first != NULL && user_of(first) == user ? first : NULL;
+    return first != nullptr && user_of(first) == user ? first : nullptr;
 }
 
 static bool is_note(const struct entry *entry, const char *name)
 {
-    return entry != NULL && user_of(entry) == NOTES_USER &&
+    return entry != nullptr && user_of(entry) == NOTES_USER &&
            view_compare(key_of(entry), view_of_text(name)) == 0;
 }
 
@@ -146,7 +146,7 @@ static bool is_note(const struct entry *entry, const char *name)
 static struct entry *find_note(const struct idempotency *table, const char *name)
 {
     struct entry *entry = find_from(table, NOTES_USER, view_of_text(name));
-    return is_note(entry, name) ? entry : NULL;
+    return is_note(entry, name) ? entry : nullptr;
 }
 
 static struct cs_digest digest_parts(const uint64_t *words, struct cs_view data)
@@ -214,7 +214,7 @@ static bool is_large(const struct entry *entry)
 
 static bool is_unsaved(const struct idempotency *table, const struct entry *entry)
 {
-    return table->save.next != NULL && entry->saved != table->save.number;
+    return table->save.next != nullptr && entry->saved != table->save.number;
 }
 
 static void free_entry(struct idempotency *table, struct entry *entry)
@@ -248,8 +248,8 @@ static void remove_entry(struct idempotency *table, struct entry *entry)
 void idempotency_fini(struct idempotency *table)
 {
     struct entry *entry = TAILQ_FIRST(&table->queue);
-    CHECK(table->save.next == NULL);
-    while (entry != NULL) {
+    CHECK(table->save.next == nullptr);
+    while (entry != nullptr) {
         struct entry *next = TAILQ_NEXT(entry, by_time);
         fair_table_remove(&table->holders, holder_of(entry), HEAD_BYTES + entry->bytes);
         free_entry(table, entry);
@@ -290,9 +290,9 @@ static struct entry *add(struct idempotency *table,
     memcpy(entry->words, words, sizeof entry->words);
     memcpy(entry->data, key.data, key.bytes);
     store_view(entry->data + key.bytes, results);
-    if (RB_INSERT(entry_tree, &table->tree, entry) != NULL) {
+    if (RB_INSERT(entry_tree, &table->tree, entry) != nullptr) {
         cells_give(table->cells, entry, sizeof *entry + entry->bytes);
-        return NULL;
+        return nullptr;
     }
     uint64_t bytes = HEAD_BYTES + entry->bytes;
     TAILQ_INSERT_TAIL(&table->queue, entry, by_time);
@@ -316,13 +316,13 @@ static void
 put_note(struct idempotency *table, const char *name, uint64_t value, uint64_t time_ms)
 {
     struct entry *last = find_note(table, name);
-    if (last != NULL) {
+    if (last != nullptr) {
         remove_entry(table, last);
     }
     const uint64_t words[WORDS] = {[WORD_TIME] = time_ms,
                                    [WORD_VERSION] = value,
                                    [WORD_KEY] = NOTES_USER << 8 | strlen(name)};
-    (void)add(table, words, view_of_text(name), view_of(NULL, 0));
+    (void)add(table, words, view_of_text(name), view_of(nullptr, 0));
 }
 
 /* ---- expiry and capacity ------------------------------------------------------------- */
@@ -330,8 +330,8 @@ put_note(struct idempotency *table, const char *name, uint64_t value, uint64_t t
 void idempotency_expire(struct idempotency *table, uint32_t level, uint64_t time_ms)
 {
     uint64_t left = level >= LEVEL_FAIR_RESPONSES ? MANY_ENTRIES : UINT64_MAX;
-    struct entry *first = NULL;
-    while (left > 0 && (first = TAILQ_FIRST(&table->queue)) != NULL &&
+    struct entry *first = nullptr;
+    while (left > 0 && (first = TAILQ_FIRST(&table->queue)) != nullptr &&
            time_ms - first->words[WORD_TIME] > LIMIT_ONCE_MS) {
         if (first == table->save.next) {
             (void)idempotency_save_next(table);
@@ -416,7 +416,7 @@ static enum idempotency_verdict judge_new(const struct idempotency *table,
                                           struct response *out_response)
 {
     const struct cs_view key = command->once;
-    if (level >= LEVEL_SLOT_KEYS && next != NULL &&
+    if (level >= LEVEL_SLOT_KEYS && next != nullptr &&
         slot_key_shares_slot(key, key_of(next))) {
         out_response->result.status = CS_SESSION_STALE; // a late duplicate (X6)
         return IDEMPOTENCY_REPLAY;
@@ -434,7 +434,7 @@ enum idempotency_verdict idempotency_find(const struct idempotency *table,
                                           struct response *out_response)
 {
     const struct entry *entry = find_from(table, command->user, command->once);
-    if (entry == NULL || view_compare(command->once, key_of(entry)) != 0) {
+    if (entry == nullptr || view_compare(command->once, key_of(entry)) != 0) {
         return judge_new(table, level, command, entry, out_response);
     }
     const uint64_t *words = entry->words;
@@ -533,7 +533,7 @@ static void drop_results(struct idempotency *table, struct entry *entry)
 static void remove_previous(struct idempotency *table, struct entry *entry)
 {
     struct entry *previous = RB_PREV(entry_tree, &table->tree, entry);
-    if (previous != NULL && user_of(previous) == user_of(entry) &&
+    if (previous != nullptr && user_of(previous) == user_of(entry) &&
         slot_key_shares_slot(key_of(previous), key_of(entry))) {
         remove_entry(table, previous);
     }
@@ -618,7 +618,7 @@ void idempotency_store(struct idempotency *table,
     }
     struct entry *entry = add(table, words, command->once,
                               rest.bytes > 0 ? view_of_buffer(&rest) : results);
-    CHECK(entry != NULL); // idempotency_find()
+    CHECK(entry != nullptr); // idempotency_find()
     if (level >= LEVEL_SLOT_KEYS && slot_key_is(command->once)) {
         remove_previous(table, entry);
     }
@@ -725,7 +725,7 @@ void idempotency_hide_erased(const struct idempotency *table,
 
 void idempotency_save_begin(struct idempotency *table, struct cs_buffer *out)
 {
-    CHECK(table->save.next == NULL);
+    CHECK(table->save.next == nullptr);
     table->save = (struct idempotency_save){
         .out = out,
         .next = TAILQ_FIRST(&table->queue),
@@ -739,10 +739,10 @@ static void pass_entry(struct idempotency *table)
 {
     struct idempotency_save *save = &table->save;
     struct entry *entry = save->next;
-    CHECK(entry != NULL);
+    CHECK(entry != nullptr);
     entry->saved = save->number & INT32_MAX;
-    save->next = --save->left_count > 0 ? entry : NULL;
-    while (save->next != NULL && !is_unsaved(table, save->next)) {
+    save->next = --save->left_count > 0 ? entry : nullptr;
+    while (save->next != nullptr && !is_unsaved(table, save->next)) {
         save->next = TAILQ_NEXT(save->next, by_time);
     }
     if (entry->is_removed) {
@@ -754,7 +754,7 @@ static void pass_entry(struct idempotency *table)
 bool idempotency_save_next(struct idempotency *table)
 {
     const struct entry *entry = table->save.next;
-    if (entry == NULL) {
+    if (entry == nullptr) {
         return false;
     }
     kv_record_put_mixed(table->save.out, KV_RECORD_RESPONSE, entry->words, WORDS,
@@ -768,14 +768,14 @@ void idempotency_save_end(struct idempotency *table)
     while (table->save.removed_count > 0) {
         pass_entry(table);
     }
-    table->save.next = NULL;
+    table->save.next = nullptr;
 }
 
 struct cs_digest idempotency_digest_record(struct cs_view fields)
 {
     uint64_t words[WORDS];
-    struct cs_view data = {0};
-    struct cs_digest none = {0};
+    struct cs_view data = {};
+    struct cs_digest none = {};
     return kv_record_take_mixed(fields, words, WORDS, &data) ? digest_parts(words, data)
                                                              : none;
 }
@@ -783,7 +783,7 @@ struct cs_digest idempotency_digest_record(struct cs_view fields)
 bool idempotency_load(struct idempotency *table, struct cs_view fields)
 {
     uint64_t words[WORDS];
-    struct cs_view data = {0};
+    struct cs_view data = {};
     struct response ignored;
     if (!kv_record_take_mixed(fields, words, WORDS, &data)) {
         return false;
@@ -795,5 +795,5 @@ bool idempotency_load(struct idempotency *table, struct cs_view fields)
         return false;
     }
     return add(table, words, view_of(data.data, key_bytes),
-               view_of(data.data + key_bytes, data.bytes - key_bytes)) != NULL;
+               view_of(data.data + key_bytes, data.bytes - key_bytes)) != nullptr;
 }

@@ -27,7 +27,7 @@ void item_tree_init(struct item_tree *tree)
 void item_tree_fini(struct item_tree *tree)
 {
     free(tree->marks);
-    *tree = (struct item_tree){0};
+    *tree = (struct item_tree){};
 }
 
 static int64_t weight_of(const struct item *item)
@@ -71,7 +71,7 @@ static enum tree_side side_of(const struct item *item)
 /* The item may be NULL. Its links and the start of its key can span two cache lines. */
 static void prefetch_links(const struct item *item)
 {
-    if (item != NULL) {
+    if (item != nullptr) {
         __builtin_prefetch(&item->links);
         __builtin_prefetch(item->bytes + sizeof(uint64_t));
     }
@@ -87,7 +87,7 @@ static int compare_with(struct cs_view key, const struct item *item)
 
 static struct item *outermost(struct item *item, enum tree_side side)
 {
-    while (item->links.children[side] != NULL) {
+    while (item->links.children[side] != nullptr) {
         item = item->links.children[side];
     }
     return item;
@@ -104,7 +104,7 @@ static void settle_marks(const struct item_tree *tree)
         uint32_t kept = 0;
         for (uint32_t i = 0; i < marks->count; i++) {
             struct item *parent = marks->items[i]->links.parent;
-            if (parent != NULL) {
+            if (parent != nullptr) {
                 add_left(parent, side_of(marks->items[i]) == TREE_LEFT ? -1 : 0);
                 prefetch_links(parent->links.parent);
                 marks->items[kept++] = parent;
@@ -118,8 +118,8 @@ static void settle_marks(const struct item_tree *tree)
 
 struct item *item_tree_find_from(const struct item_tree *tree, struct cs_view key)
 {
-    struct item *first = NULL;
-    for (struct item *item = tree->root; item != NULL;) {
+    struct item *first = nullptr;
+    for (struct item *item = tree->root; item != nullptr;) {
         bool is_reached = compare_with(key, item) <= 0;
         first = is_reached ? item : first;
         item = item->links.children[is_reached ? TREE_LEFT : TREE_RIGHT];
@@ -129,15 +129,15 @@ struct item *item_tree_find_from(const struct item_tree *tree, struct cs_view ke
 
 struct item *item_tree_find_end(const struct item_tree *tree, enum tree_side side)
 {
-    return tree->root == NULL ? NULL : outermost(tree->root, side);
+    return tree->root == nullptr ? nullptr : outermost(tree->root, side);
 }
 
 struct item *item_tree_step(struct item *item, enum tree_side side)
 {
-    if (item->links.children[side] != NULL) {
+    if (item->links.children[side] != nullptr) {
         return outermost(item->links.children[side], opposite(side));
     }
-    while (item->links.parent != NULL && side_of(item) == side) {
+    while (item->links.parent != nullptr && side_of(item) == side) {
         item = item->links.parent;
     }
     return item->links.parent;
@@ -147,7 +147,7 @@ uint64_t item_tree_rank(const struct item_tree *tree, const struct item *item)
 {
     settle_marks(tree);
     uint64_t rank = item->links.left_count;
-    for (; item->links.parent != NULL; item = item->links.parent) {
+    for (; item->links.parent != nullptr; item = item->links.parent) {
         rank += side_of(item) == TREE_RIGHT ? count_through(item->links.parent) : 0;
     }
     return rank;
@@ -157,7 +157,7 @@ uint64_t item_tree_rank_after(const struct item_tree *tree, struct key_range ran
 {
     settle_marks(tree);
     uint64_t rank = 0;
-    for (const struct item *item = tree->root; item != NULL;) {
+    for (const struct item *item = tree->root; item != nullptr;) {
         bool is_passed = range_reaches(range, item_key(item)) ||
                          view_compare(item_key(item), range.key) < 0;
         rank += is_passed ? count_through(item) : 0;
@@ -170,7 +170,7 @@ struct item *item_tree_find_rank(const struct item_tree *tree, uint64_t rank)
 {
     settle_marks(tree);
     struct item *item = tree->root;
-    while (item != NULL) {
+    while (item != nullptr) {
         if (rank < item->links.left_count) {
             item = item->links.children[TREE_LEFT];
         } else if (rank >= count_through(item)) {
@@ -197,7 +197,7 @@ static void add_above(const struct item *item, const struct item *top, int64_t c
 static void set_child(struct item *parent, enum tree_side side, struct item *child)
 {
     parent->links.children[side] = child;
-    if (child != NULL) {
+    if (child != nullptr) {
         child->links.parent = parent;
     }
 }
@@ -206,13 +206,13 @@ static void set_child(struct item *parent, enum tree_side side, struct item *chi
 static void
 replace_child(struct item_tree *tree, const struct item *old, struct item *child)
 {
-    if (old->links.parent != NULL) {
+    if (old->links.parent != nullptr) {
         set_child(old->links.parent, side_of(old), child);
         return;
     }
     tree->root = child;
-    if (child != NULL) {
-        child->links.parent = NULL;
+    if (child != nullptr) {
+        child->links.parent = nullptr;
     }
 }
 
@@ -220,7 +220,7 @@ replace_child(struct item_tree *tree, const struct item *old, struct item *child
 static struct item *rotate(struct item_tree *tree, struct item *item, enum tree_side side)
 {
     struct item *child = item->links.children[side];
-    CHECK(child != NULL);
+    CHECK(child != nullptr);
     replace_child(tree, item, child);
     set_child(item, side, child->links.children[opposite(side)]);
     set_child(child, opposite(side), item);
@@ -246,7 +246,7 @@ static struct item *tilt(struct item_tree *tree, struct item *item, enum tree_si
         return item;
     }
     struct item *child = item->links.children[side];
-    CHECK(child != NULL);
+    CHECK(child != nullptr);
     if (child->links.balance == -sign_of(side)) {
         (void)rotate(tree, child, opposite(side));
     }
@@ -262,9 +262,9 @@ static void add_leaf(struct item_tree *tree,
 {
     settle_marks(tree);
     item->links = (struct item_links){.parent = parent};
-    *(parent == NULL ? &tree->root : &parent->links.children[side]) = item;
-    add_above(item, NULL, 1);
-    while (item->links.parent != NULL) { // its subtree has grown
+    *(parent == nullptr ? &tree->root : &parent->links.children[side]) = item;
+    add_above(item, nullptr, 1);
+    while (item->links.parent != nullptr) { // its subtree has grown
         item = tilt(tree, item->links.parent, side_of(item));
         if (item->links.balance == 0) {
             return;
@@ -274,9 +274,9 @@ static void add_leaf(struct item_tree *tree,
 
 bool item_tree_insert(struct item_tree *tree, struct item *item)
 {
-    struct item *parent = NULL;
+    struct item *parent = nullptr;
     enum tree_side side = TREE_LEFT;
-    for (struct item *at = tree->root; at != NULL; at = at->links.children[side]) {
+    for (struct item *at = tree->root; at != nullptr; at = at->links.children[side]) {
         int order = compare_with(item_key(item), at);
         if (order == 0) {
             return false;
@@ -294,11 +294,11 @@ bool item_tree_insert_after(struct item_tree *tree,
 {
     struct item *after = item_tree_step(before, TREE_RIGHT);
     if (view_compare(item_key(item), item_key(before)) <= 0 ||
-        (after != NULL && view_compare(item_key(item), item_key(after)) >= 0)) {
+        (after != nullptr && view_compare(item_key(item), item_key(after)) >= 0)) {
         return false;
     }
     // Of two neighbours, one has no child on the side of the other.
-    if (before->links.children[TREE_RIGHT] == NULL) {
+    if (before->links.children[TREE_RIGHT] == nullptr) {
         add_leaf(tree, before, TREE_RIGHT, item);
     } else {
         add_leaf(tree, after, TREE_LEFT, item);
@@ -329,28 +329,28 @@ static void unlink_item(struct item_tree *tree, const struct item *item)
 {
     struct item *const *children = item->links.children;
     struct item *parent = item->links.parent;
-    enum tree_side side = parent == NULL ? TREE_LEFT : side_of(item);
-    replace_child(tree, item, children[children[TREE_LEFT] != NULL ? 0 : 1]);
-    while (parent != NULL) { // its subtree on this side has shrunk
+    enum tree_side side = parent == nullptr ? TREE_LEFT : side_of(item);
+    replace_child(tree, item, children[children[TREE_LEFT] != nullptr ? 0 : 1]);
+    while (parent != nullptr) { // its subtree on this side has shrunk
         const struct item *top = tilt(tree, parent, opposite(side));
-        parent = top->links.balance == 0 ? top->links.parent : NULL;
-        side = parent == NULL ? TREE_LEFT : side_of(top);
+        parent = top->links.balance == 0 ? top->links.parent : nullptr;
+        side = parent == nullptr ? TREE_LEFT : side_of(top);
     }
 }
 
 void item_tree_remove(struct item_tree *tree, struct item *item)
 {
     settle_marks(tree);
-    if (item->links.children[TREE_LEFT] == NULL ||
-        item->links.children[TREE_RIGHT] == NULL) {
-        add_above(item, NULL, -weight_of(item));
+    if (item->links.children[TREE_LEFT] == nullptr ||
+        item->links.children[TREE_RIGHT] == nullptr) {
+        add_above(item, nullptr, -weight_of(item));
         unlink_item(tree, item);
         return;
     }
     // The next item takes its place. Meanwhile this one stands in for it, also in rotations.
     struct item *next = outermost(item->links.children[TREE_RIGHT], TREE_LEFT);
     add_above(next, item, -weight_of(next));
-    add_above(item, NULL, -weight_of(item));
+    add_above(item, nullptr, -weight_of(item));
     item->removal = next->removal;
     unlink_item(tree, next);
     item_tree_replace(tree, item, next);

@@ -34,7 +34,7 @@ static_assert(ITEM_HEAD_BYTES == 64 || sizeof(void *) != 8, "as in every release
 
 void items_init(struct items *items)
 {
-    *items = (struct items){0};
+    *items = (struct items){};
     item_tree_init(&items->tree);
     hash_index_init(&items->index);
     expiries_init(&items->expiries, &items->cells);
@@ -79,20 +79,20 @@ static void release_or_keep(struct items *items, struct item *item)
     item->removal = CHANGE_REASONS;
     items->kept_bytes += sizeof *item + item->key_bytes + item->value_bytes;
     item->created_revision = items->kept_tag;
-    items->kept = NULL;
+    items->kept = nullptr;
 }
 
 /* Frees each item after its children, without rebalancing the tree. */
 void items_fini(struct items *items)
 {
     struct item *item = items->tree.root;
-    while (item != NULL) {
+    while (item != nullptr) {
         struct item **children = item->links.children;
         struct item **child =
-            &children[children[TREE_LEFT] != NULL ? TREE_LEFT : TREE_RIGHT];
+            &children[children[TREE_LEFT] != nullptr ? TREE_LEFT : TREE_RIGHT];
         struct item *next = *child;
-        *child = NULL;
-        if (next == NULL) {
+        *child = nullptr;
+        if (next == nullptr) {
             next = item->links.parent;
             items_release(items, item);
         }
@@ -110,28 +110,28 @@ void items_fini(struct items *items)
 struct item *items_find(const struct items *items, struct cs_view key)
 {
     struct item *item = hash_index_find(&items->index, key);
-    return item != NULL && item_is_marked(item) ? NULL : item;
+    return item != nullptr && item_is_marked(item) ? nullptr : item;
 }
 
 struct item *items_find_after(const struct items *items, struct cs_view key)
 {
     struct item *item = items_find_from(items, key);
-    return item != NULL && view_compare(key, item_key(item)) == 0 ? items_next(item)
-                                                                  : item;
+    return item != nullptr && view_compare(key, item_key(item)) == 0 ? items_next(item)
+                                                                     : item;
 }
 
 struct item *items_find_before(const struct items *items, struct cs_view key)
 {
     struct item *next = items_find_from(items, key);
-    return next != NULL ? item_tree_step(next, TREE_LEFT)
-                        : item_tree_find_end(&items->tree, TREE_RIGHT);
+    return next != nullptr ? item_tree_step(next, TREE_LEFT)
+                           : item_tree_find_end(&items->tree, TREE_RIGHT);
 }
 
 struct item *items_find_after_prefix(const struct items *items, struct cs_view prefix)
 {
     struct item *item = items->tree.root;
-    struct item *best = NULL;
-    while (item != NULL) {
+    struct item *best = nullptr;
+    while (item != nullptr) {
         bool is_after =
             view_compare(prefix, item_key(item)) < 0 && !item_begins_with(item, prefix);
         best = is_after ? item : best;
@@ -152,7 +152,7 @@ struct item *items_find_end(const struct items *items, struct key_range range)
     }
     bool is_empty = view_compare(range.end, range.key) < 0;
     return range_is_endless(range)
-               ? NULL
+               ? nullptr
                : items_find_from(items, is_empty ? range.key : range.end);
 }
 
@@ -170,7 +170,7 @@ uint64_t items_count_from(const struct items *items,
                           const struct item *first,
                           struct key_range range)
 {
-    if (first == NULL || !range_reaches(range, item_key(first))) {
+    if (first == nullptr || !range_reaches(range, item_key(first))) {
         return 0;
     }
     return item_tree_rank_after(&items->tree, range) -
@@ -179,7 +179,7 @@ uint64_t items_count_from(const struct items *items,
 
 struct item *items_skip_marked(const struct items *items, struct item *item)
 {
-    if (item == NULL || !item_is_marked(item)) {
+    if (item == nullptr || !item_is_marked(item)) {
         return item;
     }
     return item_tree_find_rank(&items->tree, item_tree_rank(&items->tree, item));
@@ -209,7 +209,7 @@ digest_with(const struct kv_item *item, struct cs_digest key, struct cs_digest v
     words[count++] = item->modified_revision;
     words[count++] = item->version;
     words[count++] = key.high;
-    words[count++] = key.low + (item->author != NULL ? item->author->digest : 0);
+    words[count++] = key.low + (item->author != nullptr ? item->author->digest : 0);
     words[count++] = value.high;
     words[count++] = value.low;
     if (item->lease != 0) {
@@ -306,7 +306,7 @@ static void set_value(struct item *item, struct cs_view value)
 
 static struct item *copy(struct items *items, const struct kv_item *from)
 {
-    const size_t author_bytes = from->author != NULL ? sizeof(struct author *) : 0;
+    const size_t author_bytes = from->author != nullptr ? sizeof(struct author *) : 0;
     CHECK(from->key.bytes >= 1);
     CHECK(from->key.bytes <= LIMIT_KEY_BYTES);
     struct item *item = allocate(items, from->key.bytes + author_bytes, from->value.bytes,
@@ -317,7 +317,7 @@ static struct item *copy(struct items *items, const struct kv_item *from)
         .version = from->version,
         .key_bytes = (uint16_t)from->key.bytes,
         .has_expiry = item_needs_expiry(from),
-        .has_author = author_hold(from->author) != NULL,
+        .has_author = author_hold(from->author) != nullptr,
     };
     memcpy(item->bytes, from->key.data, from->key.bytes);
     if (item->has_author) {
@@ -430,7 +430,7 @@ struct item *items_renew(struct items *items, struct item *item, const struct kv
     struct cs_digest key = count_out(items, item);
     if (!item->has_expiry) {
         item->has_expiry = true;
-        *item_expiry(item) = (struct expiry){0};
+        *item_expiry(item) = (struct expiry){};
     }
     expiries_renew(&items->expiries, item_expiry(item), to->ttl_ms, to->deadline_ms);
     count_in(items, item, key);
@@ -456,7 +456,7 @@ void items_remove(struct items *items, struct item *item)
 bool items_load(struct items *items, const struct kv_item *item, struct item **last)
 {
     struct item *loaded = copy(items, item);
-    if ((*last == NULL || !item_tree_insert_after(&items->tree, loaded, *last)) &&
+    if ((*last == nullptr || !item_tree_insert_after(&items->tree, loaded, *last)) &&
         !item_tree_insert(&items->tree, loaded)) {
         items_release(items, loaded);
         return false;
@@ -471,7 +471,7 @@ bool items_load(struct items *items, const struct kv_item *item, struct item **l
 void items_finish_load(struct items *items)
 {
     hash_index_reserve(&items->index, items->count);
-    for (struct item *item = item_tree_find_end(&items->tree, TREE_LEFT); item != NULL;
+    for (struct item *item = item_tree_find_end(&items->tree, TREE_LEFT); item != nullptr;
          item = items_next(item)) {
         hash_index_add(&items->index, item);
     }

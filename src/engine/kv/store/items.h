@@ -62,7 +62,7 @@ static inline bool item_needs_expiry(const struct kv_item *item)
 /* NULL: the item has no TTL, owner or lease. */
 static inline struct expiry *item_expiry(struct item *item)
 {
-    return item->has_expiry ? (struct expiry *)item - 1 : NULL;
+    return item->has_expiry ? (struct expiry *)item - 1 : nullptr;
 }
 
 static inline struct item *item_of_expiry(struct expiry *expiry)
@@ -77,7 +77,7 @@ static inline uint64_t item_lease(const struct item *item)
         return 0;
     }
     const struct expiry *expiry = (const struct expiry *)item - 1;
-    return expiry->owner == NULL ? expiry->lease : 0;
+    return expiry->owner == nullptr ? expiry->lease : 0;
 }
 
 static inline struct cs_view item_key(const struct item *item)
@@ -88,7 +88,7 @@ static inline struct cs_view item_key(const struct item *item)
 /* NULL: it has none. */
 static inline struct author *item_author(const struct item *item)
 {
-    struct author *author = NULL;
+    struct author *author = nullptr;
     if (item->has_author) {
         memcpy((void *)&author, item->bytes + item->key_bytes, sizeof(struct author *));
     }
@@ -154,7 +154,7 @@ static inline uint64_t visits_of_long_key(size_t key_bytes)
 /* Valid until the item is changed or removed. */
 static inline struct kv_item item_view(const struct item *item)
 {
-    static const struct expiry NONE = {0};
+    static const struct expiry NONE = {};
     const struct expiry *expiry =
         item->has_expiry ? (const struct expiry *)item - 1 : &NONE;
     return (struct kv_item){
@@ -165,8 +165,9 @@ static inline struct kv_item item_view(const struct item *item)
         .version = item->version,
         .ttl_ms = expiry->ttl_ms,
         .deadline_ms = expiry->deadline_ms,
-        .owner = expiry->owner == NULL ? view_of(NULL, 0) : owner_key(expiry->owner),
-        .lease = expiry->owner == NULL ? expiry->lease : 0,
+        .owner =
+            expiry->owner == nullptr ? view_of(nullptr, 0) : owner_key(expiry->owner),
+        .lease = expiry->owner == nullptr ? expiry->lease : 0,
         .author = item_author(item),
     };
 }
@@ -176,7 +177,7 @@ static inline struct key_result item_result(enum cs_status status,
                                             const struct item *item)
 {
     struct key_result result = {.status = status};
-    if (item != NULL) {
+    if (item != nullptr) {
         result.item_revision = item->modified_revision;
         result.created_revision = item->created_revision;
         result.version = item->version;

@@ -2,14 +2,14 @@
 
 struct cs_view common_prefix_of(const struct page_query *query, struct cs_view key)
 {
-    const uint8_t *end = NULL;
+    const uint8_t *end = nullptr;
     if (query->listing.delimiter != 0) {
         size_t from = range_common_prefix(query->range).bytes;
         end = key.bytes <= from
-                  ? NULL
+                  ? nullptr
                   : memchr(key.data + from, query->listing.delimiter, key.bytes - from);
     }
-    return view_of(key.data, end == NULL ? 0 : (size_t)(end - key.data) + 1);
+    return view_of(key.data, end == nullptr ? 0 : (size_t)(end - key.data) + 1);
 }
 
 struct key_cursor key_cursor_at_start(const struct page_query *query)

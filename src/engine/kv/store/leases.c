@@ -38,8 +38,8 @@ KEY_TREE_DEFINE(lease_keys, expiry, key_of);
 
 void leases_fini(struct leases *leases)
 {
-    struct lease *lease = NULL;
-    while ((lease = RB_ROOT(&leases->ids)) != NULL) {
+    struct lease *lease = nullptr;
+    while ((lease = RB_ROOT(&leases->ids)) != nullptr) {
         (void)RB_REMOVE(lease_ids, &leases->ids, lease);
         author_release(lease->terms.author);
         cells_give(leases->cells, lease, sizeof *lease);
@@ -52,7 +52,7 @@ void leases_fini(struct leases *leases)
 struct lease *leases_find(const struct leases *leases, uint64_t id)
 {
     struct lease *lease = RB_ROOT(&leases->ids);
-    while (lease != NULL && lease->terms.id != id) {
+    while (lease != nullptr && lease->terms.id != id) {
         lease = id < lease->terms.id ? RB_LEFT(lease, by_id) : RB_RIGHT(lease, by_id);
     }
     return lease;
@@ -62,7 +62,7 @@ struct lease *leases_find_after(const struct leases *leases, uint64_t id)
 {
     struct lease_ids ids = leases->ids;
     struct lease wanted = {.terms.id = id + 1};
-    return id == UINT64_MAX ? NULL : RB_NFIND(lease_ids, &ids, &wanted);
+    return id == UINT64_MAX ? nullptr : RB_NFIND(lease_ids, &ids, &wanted);
 }
 
 struct lease *
@@ -71,8 +71,8 @@ leases_find_own_after(const struct leases *leases, uint64_t user, uint64_t id)
     struct lease_users users = leases->users;
     struct lease wanted = {.terms = {.id = id + 1, .user = user}};
     struct lease *lease =
-        id == UINT64_MAX ? NULL : RB_NFIND(lease_users, &users, &wanted);
-    return lease != NULL && lease->terms.user == user ? lease : NULL;
+        id == UINT64_MAX ? nullptr : RB_NFIND(lease_users, &users, &wanted);
+    return lease != nullptr && lease->terms.user == user ? lease : nullptr;
 }
 
 struct lease *leases_first_due(const struct leases *leases)
@@ -89,16 +89,18 @@ struct cs_digest lease_digest(const struct kv_lease *terms)
                               terms->user,
                               terms->ttl_ms,
                               terms->deadline_ms,
-                              terms->author != NULL ? terms->author->digest : 0,
+                              terms->author != nullptr ? terms->author->digest : 0,
                               terms->first_revision};
-    const size_t unused = terms->first_revision != 0 ? 0 : terms->author != NULL ? 1 : 2;
+    const size_t unused = terms->first_revision != 0 ? 0
+                          : terms->author != nullptr ? 1
+                                                     : 2;
     return digest_words(words, sizeof words / sizeof words[0] - unused);
 }
 
 static struct lease *find_or_expect(struct leases *leases, uint64_t id)
 {
     struct lease *lease = leases_find(leases, id);
-    if (lease == NULL) {
+    if (lease == nullptr) {
         lease = cells_take(leases->cells, CELL_LEASE, sizeof *lease);
         *lease = (struct lease){.terms.id = id};
         (void)RB_INSERT(lease_ids, &leases->ids, lease);
@@ -122,7 +124,7 @@ struct lease *leases_add(struct leases *leases, const struct kv_lease *terms)
     digest_add(&leases->sum, lease_digest(terms));
     leases->expected_count--;
     leases->count++;
-    if (author_hold(terms->author) != NULL) {
+    if (author_hold(terms->author) != nullptr) {
         author_count_in(terms->author, 0, LEASE_BYTES);
     }
     return lease;
@@ -144,7 +146,7 @@ void leases_remove(struct leases *leases, struct lease *lease)
     (void)RB_REMOVE(lease_users, &leases->users, lease);
     (void)RB_REMOVE(lease_deadlines, &leases->deadlines, lease);
     leases->count--;
-    if (lease->terms.author != NULL) {
+    if (lease->terms.author != nullptr) {
         author_count_out(lease->terms.author, 0, LEASE_BYTES);
         author_release(lease->terms.author);
     }
@@ -163,7 +165,7 @@ void leases_relink(struct leases *leases, const struct lease *old, struct lease 
 void leases_attach(struct leases *leases, struct item *item)
 {
     struct lease *lease = leases_find(leases, item_lease(item));
-    CHECK(lease != NULL);
+    CHECK(lease != nullptr);
     (void)RB_INSERT(lease_keys, &lease->keys, item_expiry(item));
     lease->key_count++;
 }
@@ -173,8 +175,8 @@ void leases_detach(struct leases *leases, struct item *item)
 {
     struct lease *lease = leases_find(leases, item_lease(item));
     struct expiry *expiry = item_expiry(item);
-    CHECK(expiry != NULL);
-    if (lease != NULL) {
+    CHECK(expiry != nullptr);
+    if (lease != nullptr) {
         (void)RB_REMOVE(lease_keys, &lease->keys, expiry);
         lease->key_count--;
     }
@@ -184,27 +186,28 @@ void leases_relink_key(struct leases *leases, struct item *old, struct item *mov
 {
     struct lease *lease = leases_find(leases, item_lease(moved));
     struct expiry *expiry = item_expiry(moved);
-    CHECK(lease != NULL && expiry != NULL);
+    CHECK(lease != nullptr && expiry != nullptr);
     TREE_RELINK(&lease->keys, item_expiry(old), expiry, links);
 }
 
 struct item *lease_next_key(struct item *item)
 {
     struct expiry *next = RB_NEXT(lease_keys, unused, (struct expiry *)item - 1);
-    return next != NULL ? item_of_expiry(next) : NULL;
+    return next != nullptr ? item_of_expiry(next) : nullptr;
 }
 
 struct item *lease_find_key_from(const struct lease *lease, struct cs_view key)
 {
     struct expiry *first = lease_keys_find_from(&lease->keys, key);
-    return first != NULL ? item_of_expiry(first) : NULL;
+    return first != nullptr ? item_of_expiry(first) : nullptr;
 }
 
 struct item *lease_find_key_after(const struct lease *lease, struct cs_view key)
 {
     struct item *item = lease_find_key_from(lease, key);
-    return item != NULL && view_compare(item_key(item), key) == 0 ? lease_next_key(item)
-                                                                  : item;
+    return item != nullptr && view_compare(item_key(item), key) == 0
+               ? lease_next_key(item)
+               : item;
 }
 
 bool lease_find_prefix(const struct lease *lease, struct cs_view *out_prefix)
@@ -212,7 +215,7 @@ bool lease_find_prefix(const struct lease *lease, struct cs_view *out_prefix)
     struct lease_keys keys = lease->keys;
     struct expiry *first = RB_MIN(lease_keys, &keys);
     struct expiry *last = RB_MAX(lease_keys, &keys);
-    if (first == NULL || last == NULL) {
+    if (first == nullptr || last == nullptr) {
         return false;
     }
     const struct cs_view low = item_key(item_of_expiry(first));

@@ -97,7 +97,7 @@ static struct response_item entry_of(const struct page_scan *scan,
     }
     struct response_item entry = response_item_of(item, !scan->query.listing.keys_only);
     entry.lease = scan->query.has_leases ? item->lease : 0;
-    entry.user = author_name(scan->query.has_users ? item->author : NULL);
+    entry.user = author_name(scan->query.has_users ? item->author : nullptr);
     if (scan->query.omits_values && entry.has_value &&
         entry.value.bytes > PAGE_SMALL_VALUE_BYTES) {
         entry.omitted_bytes = entry.value.bytes;
@@ -174,7 +174,7 @@ static void insert_old(struct page_scan *scan, const struct response_item *item)
     memcpy(entry->bytes, item->key.data, item->key.bytes);
     memcpy(entry->bytes + entry->key_bytes, scan->packed.data, scan->packed.bytes);
     scan->page.work += WORK_OF_STEP + 2 * entry->packed_bytes / WORK_COPIED_BYTES;
-    if (RB_INSERT(old_tree, &scan->old, entry) != NULL) {
+    if (RB_INSERT(old_tree, &scan->old, entry) != nullptr) {
         free(entry); // another key has the same common prefix
         return;
     }
@@ -186,7 +186,7 @@ static void insert_old(struct page_scan *scan, const struct response_item *item)
 static bool has_spare_old(struct page_scan *scan)
 {
     const struct old_entry *last = RB_MAX(old_tree, &scan->old);
-    return last != NULL &&
+    return last != nullptr &&
            fills_page(scan, scan->old_count - 1, scan->old_bytes - last->packed_bytes);
 }
 
@@ -198,14 +198,14 @@ static void add_old(struct page_scan *scan, const struct kv_item *item)
     scan->page.count += scan->query.listing.counts ? 1 : 0;
     struct old_entry *last = RB_MAX(old_tree, &scan->old);
     if (scan->page.has_more || is_covered(scan, entry.key) ||
-        (last != NULL && has_spare_old(scan) &&
+        (last != nullptr && has_spare_old(scan) &&
          view_compare(entry.key, entry_key(last)) >= 0)) {
         return;
     }
     insert_old(scan, &entry);
-    while (has_spare_old(scan) && (last = RB_MAX(old_tree, &scan->old)) != NULL) {
+    while (has_spare_old(scan) && (last = RB_MAX(old_tree, &scan->old)) != nullptr) {
         const struct old_entry *before = RB_PREV(old_tree, &scan->old, last);
-        if (before == NULL ||
+        if (before == nullptr ||
             !fills_page(scan, scan->old_count - 2,
                         scan->old_bytes - last->packed_bytes - before->packed_bytes)) {
             break;
@@ -219,7 +219,7 @@ static void merge_old(struct page_scan *scan, const struct cs_view *key)
 {
     while (scan->old_count > 0) {
         struct old_entry *entry = RB_MIN(old_tree, &scan->old);
-        if (key != NULL && view_compare(entry_key(entry), *key) > 0) {
+        if (key != nullptr && view_compare(entry_key(entry), *key) > 0) {
             return;
         }
         if (admit(scan, entry_key(entry), entry->is_prefix)) {
@@ -256,7 +256,7 @@ static bool is_wanted(const struct page_scan *scan, const struct kv_item *item)
 uint64_t page_note_change(const struct kv *kv, const struct kv_item *old)
 {
     uint64_t work = 0;
-    struct page_scan *scan = NULL;
+    struct page_scan *scan = nullptr;
     LIST_FOREACH(scan, &kv->scratch->scans, links)
     {
         scan->page.work = WORK_OF_VISIT;
@@ -337,7 +337,7 @@ static bool is_past_next(const struct page_scan *scan, const struct item *item)
 {
     const uint64_t position = revision_view_walk_peek(&scan->view_walk);
     return position != 0 &&
-           (item == NULL ||
+           (item == nullptr ||
             view_compare(history_key(&scan->kv->history, position), item_key(item)) <= 0);
 }
 
@@ -379,7 +379,7 @@ static bool walk_range(struct page_scan *scan, uint64_t work, uint64_t visited_m
                 visit(scan, &old);
                 item = pass(scan, old.key) ? seek(scan) : item;
             }
-        } else if (item != NULL && range_reaches(scan->query.range, item_key(item))) {
+        } else if (item != nullptr && range_reaches(scan->query.range, item_key(item))) {
             item = step_live(scan, item, work, &new_count);
         } else {
             break;
@@ -402,13 +402,13 @@ static int compare_items(const void *left, const void *right)
 /* Visits the keys of a small owner, which may be NULL, in one step. */
 static void walk_owned(struct page_scan *scan, const struct owner *owner)
 {
-    if (owner == NULL) {
+    if (owner == nullptr) {
         return;
     }
     const struct item **sorted =
         (const struct item **)alloc_zeroed(owner->owned_count + 1, sizeof(struct item *));
     size_t count = 0;
-    struct expiry *expiry = NULL;
+    struct expiry *expiry = nullptr;
     LIST_FOREACH(expiry, &owner->owned, owned)
     {
         sorted[count] = item_of_expiry(expiry);
@@ -428,16 +428,16 @@ static void walk(struct page_scan *scan, uint64_t work, uint64_t visited_max)
 {
     const struct cs_view name = scan->query.listing.owner;
     const struct owner *owner =
-        name.bytes == 0 ? NULL : expiries_find_owner(&scan->kv->items.expiries, name);
+        name.bytes == 0 ? nullptr : expiries_find_owner(&scan->kv->items.expiries, name);
     size_t before_bytes = scan->items->bytes;
-    if (name.bytes > 0 && (owner == NULL || owner->owned_count <= SORTED_KEYS_MAX)) {
+    if (name.bytes > 0 && (owner == nullptr || owner->owned_count <= SORTED_KEYS_MAX)) {
         walk_owned(scan, owner);
         scan->is_done = true;
     } else {
         scan->is_done = walk_range(scan, work, visited_max);
     }
     if (scan->is_done) {
-        merge_old(scan, NULL);
+        merge_old(scan, nullptr);
     }
     scan->page.work += (scan->items->bytes - before_bytes) / WORK_COPIED_BYTES;
 }
@@ -561,7 +561,7 @@ struct page_scan *page_scan_new(const struct kv *kv,
 
 void page_scan_destroy(struct page_scan **scan)
 {
-    if (*scan == NULL) {
+    if (*scan == nullptr) {
         return;
     }
     while ((*scan)->old_count > 0) {
@@ -572,7 +572,7 @@ void page_scan_destroy(struct page_scan **scan)
     revision_view_walk_fini(&(*scan)->view_walk);
     buffer_fini(&(*scan)->packed);
     free(*scan);
-    *scan = NULL;
+    *scan = nullptr;
 }
 
 enum scan_state

@@ -17,7 +17,7 @@ const struct member_entry *member_table_find_id(const struct member_table *table
             return &table->entries[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct member_entry *member_table_find_name(const struct member_table *table,
@@ -28,7 +28,7 @@ const struct member_entry *member_table_find_name(const struct member_table *tab
             return &table->entries[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static const struct member_entry *
@@ -40,7 +40,7 @@ find_urls(const struct member_table *table, struct cs_view urls, uint64_t except
             return entry;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 const struct member_entry *member_table_find_urls(const struct member_table *table,
@@ -68,18 +68,18 @@ static enum kv_reason put(struct member_table *table, const struct member_entry 
     if (!member_entry_is_valid(entry)) {
         return REASON_ENTRY_MALFORMED;
     }
-    if (find_urls(table, entry->peer_urls, entry->id) != NULL ||
-        (namesake != NULL && namesake != old)) {
+    if (find_urls(table, entry->peer_urls, entry->id) != nullptr ||
+        (namesake != nullptr && namesake != old)) {
         return REASON_ENTRY_EXISTS;
     }
-    if (old == NULL && table->count == PAXOS_MEMBERS_MAX) {
+    if (old == nullptr && table->count == PAXOS_MEMBERS_MAX) {
         return REASON_TOO_MANY_MEMBERS;
     }
-    struct cs_buffer packed = {0};
+    struct cs_buffer packed = {};
     struct member_entry copy;
     member_entry_pack(&packed, entry);
     (void)member_entry_unpack(view_of_buffer(&packed), &copy);
-    if (old != NULL) {
+    if (old != nullptr) {
         drop(table, old);
     }
     uint32_t at = table->count++;
@@ -94,8 +94,8 @@ static enum kv_reason put(struct member_table *table, const struct member_entry 
 
 static enum kv_reason add(struct member_table *table, const struct member_entry *entry)
 {
-    return member_table_find_id(table, entry->id) != NULL ? REASON_ENTRY_EXISTS
-                                                          : put(table, entry);
+    return member_table_find_id(table, entry->id) != nullptr ? REASON_ENTRY_EXISTS
+                                                             : put(table, entry);
 }
 
 static enum kv_reason reserve(struct member_table *table,
@@ -109,7 +109,7 @@ static enum kv_reason reserve(struct member_table *table,
     for (uint32_t i = 0; i < table->count; i++) {
         learners += table->entries[i].is_learner ? 1 : 0;
     }
-    bool is_new = member_table_find_urls(table, entry.peer_urls) == NULL;
+    bool is_new = member_table_find_urls(table, entry.peer_urls) == nullptr;
     return is_new && entry.is_learner && learners >= change->learners_max
                ? REASON_TOO_MANY_LEARNERS
                : add(table, &entry);
@@ -165,8 +165,8 @@ enum kv_reason member_table_apply(struct member_table *table, struct cs_view val
         return add(table, &change.entries[0]);
     }
     const struct member_entry *old = member_table_find_id(table, change.entries[0].id);
-    return old != NULL ? edit(table, change.kind, old, &change.entries[0])
-                       : REASON_ENTRY_MISSING;
+    return old != nullptr ? edit(table, change.kind, old, &change.entries[0])
+                          : REASON_ENTRY_MISSING;
 }
 
 /* ---- the whole table ---- */
@@ -239,7 +239,7 @@ void member_table_save(const struct member_table *table, struct cs_buffer *out)
 bool member_table_load(struct member_table *table, struct cs_view fields)
 {
     uint64_t words[RECORD_WORDS];
-    struct cs_view packed = {0};
+    struct cs_view packed = {};
     struct member_entry entry;
     if (!kv_record_take_mixed(fields, words, RECORD_WORDS, &packed) ||
         (!member_table_is_empty(table) && words[1] != table->cluster_id)) {

@@ -78,13 +78,13 @@ static uint64_t find_team(const struct sessions *sessions, uint64_t id)
 {
     const struct user *team =
         users_find_id(sessions->users, users_team_of(sessions->users, id));
-    return team != NULL ? digest_64(team->name.data, team->name.bytes, 0) : id;
+    return team != nullptr ? digest_64(team->name.data, team->name.bytes, 0) : id;
 }
 
 static void join_holder(struct sessions *sessions, struct session *session)
 {
     struct holder *holder = find_holder(sessions, session->user);
-    if (holder == NULL) {
+    if (holder == nullptr) {
         holder = alloc_zeroed(1, sizeof *holder);
         holder->user = session->user;
         holder->team = find_team(sessions, session->user);
@@ -99,7 +99,7 @@ static void join_holder(struct sessions *sessions, struct session *session)
 static void leave_holder(struct sessions *sessions, struct session *session)
 {
     struct holder *holder = find_holder(sessions, session->user);
-    CHECK(holder != NULL);
+    CHECK(holder != nullptr);
     TAILQ_REMOVE(&holder->used, session, of_user);
     fair_table_remove(&sessions->teams, holder->team, 1);
     if (--holder->count == 0) {
@@ -124,7 +124,7 @@ static struct cs_digest digest_session(const struct session *session)
 struct cs_digest sessions_sum(const struct sessions *sessions)
 {
     struct cs_digest sum = sessions->sum;
-    if (sessions->changing != NULL) {
+    if (sessions->changing != nullptr) {
         digest_add(&sum, digest_session(sessions->changing));
     }
     return sum;
@@ -146,7 +146,7 @@ static void begin_change(struct sessions *sessions, struct session *session)
 static void remove_session(struct sessions *sessions, struct session *session)
 {
     begin_change(sessions, session);
-    sessions->changing = NULL;
+    sessions->changing = nullptr;
     (void)RB_REMOVE(session_tree, &sessions->tree, session);
     TAILQ_REMOVE(&sessions->used, session, by_use);
     leave_holder(sessions, session);
@@ -181,8 +181,8 @@ void sessions_end_all(struct sessions *sessions, uint64_t gap)
 
 void sessions_end_user(struct sessions *sessions, uint64_t user)
 {
-    const struct holder *holder = NULL;
-    while ((holder = find_holder(sessions, user)) != NULL) {
+    const struct holder *holder = nullptr;
+    while ((holder = find_holder(sessions, user)) != nullptr) {
         remove_session(sessions, TAILQ_FIRST(&holder->used));
     }
 }
@@ -193,7 +193,7 @@ static void add(struct sessions *sessions, const struct session *from)
     struct session *session = alloc_bytes(sizeof *session);
     *session = *from;
     const struct session *duplicate = RB_INSERT(session_tree, &sessions->tree, session);
-    CHECK(duplicate == NULL);
+    CHECK(duplicate == nullptr);
     TAILQ_INSERT_TAIL(&sessions->used, session, by_use);
     join_holder(sessions, session);
     sessions->count++;
@@ -206,9 +206,9 @@ static void add(struct sessions *sessions, const struct session *from)
  */
 static void evict(struct sessions *sessions, uint64_t opener)
 {
-    const struct holder *most = NULL;
+    const struct holder *most = nullptr;
     uint64_t most_rank = 0;
-    struct holder *holder = NULL;
+    struct holder *holder = nullptr;
     RB_FOREACH(holder, holder_tree, &sessions->holders)
     {
         const uint64_t rank = fair_table_held_by(&sessions->teams, holder->team) << 32 |
@@ -219,7 +219,7 @@ static void evict(struct sessions *sessions, uint64_t opener)
             most_rank = rank;
         }
     }
-    CHECK(most != NULL);
+    CHECK(most != nullptr);
     remove_session(sessions, TAILQ_FIRST(&most->used));
 }
 
@@ -239,7 +239,7 @@ uint64_t sessions_open(struct sessions *sessions, uint64_t user, uint64_t time_m
 static bool
 is_idle(const struct sessions *sessions, const struct session *session, uint64_t time_ms)
 {
-    return session != NULL && time_ms - session->used_ms > sessions->idle_ms;
+    return session != nullptr && time_ms - session->used_ms > sessions->idle_ms;
 }
 
 void sessions_expire(struct sessions *sessions, uint64_t time_ms)
@@ -255,7 +255,7 @@ void sessions_expire(struct sessions *sessions, uint64_t time_ms)
 static struct session *find(const struct sessions *sessions, uint64_t id)
 {
     struct session *session = RB_ROOT(&sessions->tree);
-    while (session != NULL && session->id != id) {
+    while (session != nullptr && session->id != id) {
         session = id < session->id ? RB_LEFT(session, links) : RB_RIGHT(session, links);
     }
     return session;
@@ -281,7 +281,7 @@ static void move_to_newest(struct sessions *sessions, struct session *session)
     TAILQ_REMOVE(&sessions->used, session, by_use);
     TAILQ_INSERT_TAIL(&sessions->used, session, by_use);
     struct holder *holder = find_holder(sessions, session->user);
-    CHECK(holder != NULL);
+    CHECK(holder != nullptr);
     TAILQ_REMOVE(&holder->used, session, of_user);
     TAILQ_INSERT_TAIL(&holder->used, session, of_user);
 }
@@ -316,7 +316,7 @@ enum session_verdict sessions_begin_write(struct sessions *sessions,
                                           struct response *out_response)
 {
     struct session *session = find(sessions, command->session);
-    if (session == NULL || session->user != command->user) {
+    if (session == nullptr || session->user != command->user) {
         return SESSION_EXPIRED;
     }
     move_to_newest(sessions, session);
@@ -334,7 +334,7 @@ void sessions_finish_write(struct sessions *sessions,
                            const struct response *response)
 {
     struct session *session = find(sessions, command->session);
-    if (session == NULL) {
+    if (session == nullptr) {
         return; // an admin has removed its own token
     }
     begin_change(sessions, session);
@@ -368,7 +368,7 @@ struct cs_digest sessions_digest(const struct sessions *sessions)
 
 void sessions_save(const struct sessions *sessions, struct cs_buffer *out)
 {
-    const struct session *session = NULL;
+    const struct session *session = nullptr;
     TAILQ_FOREACH(session, &sessions->used, by_use)
     {
         uint64_t words[WORDS_MAX] = {session->id, session->used_ms, session->highest,
@@ -405,7 +405,7 @@ static bool unpack(struct cs_view fields, struct session *out_session)
         .acknowledged = words[3],
     };
     for (size_t at = HEAD_WORDS; at < count; at += KEPT_WORDS) {
-        struct kept kept = {0};
+        struct kept kept = {};
         memcpy(&kept, words + at, sizeof(kept));
         struct kept *place = place_of(out_session, kept.sequence);
         if (kept.sequence == 0 || kept.sequence > out_session->highest ||
@@ -419,15 +419,15 @@ static bool unpack(struct cs_view fields, struct session *out_session)
 
 struct cs_digest sessions_digest_record(struct cs_view fields)
 {
-    struct session session = {0};
-    return unpack(fields, &session) ? digest_session(&session) : (struct cs_digest){0};
+    struct session session = {};
+    return unpack(fields, &session) ? digest_session(&session) : (struct cs_digest){};
 }
 
 bool sessions_load(struct sessions *sessions, struct cs_view fields)
 {
-    struct session loaded = {0};
+    struct session loaded = {};
     if (!unpack(fields, &loaded) || loaded.id == 0 || loaded.id > sessions->last_id ||
-        sessions->count == sessions->count_max || find(sessions, loaded.id) != NULL) {
+        sessions->count == sessions->count_max || find(sessions, loaded.id) != nullptr) {
         return false;
     }
     add(sessions, &loaded);

@@ -14,7 +14,7 @@ enum { TEAMS_RESERVE_PART = 16 }; // of the state's limit: kept for all teams (S
 static inline uint64_t users_team_of(const struct users *users, uint64_t id)
 {
     const struct user *user = users_find_id(users, id);
-    return user != NULL && user->parent != NULL ? user->parent->id : id;
+    return user != nullptr && user->parent != nullptr ? user->parent->id : id;
 }
 
 /* False: all callers are one team, which may then use whole tables. */

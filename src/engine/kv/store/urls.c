@@ -36,7 +36,7 @@ struct cs_view urls_find(const struct urls *urls, struct cs_view node)
 {
     uint32_t index = index_of(urls, node);
     return index < urls->count ? view_of_buffer(&urls->entries[index].url)
-                               : view_of(NULL, 0);
+                               : view_of(nullptr, 0);
 }
 
 void urls_set(struct urls *urls, struct cs_view node, struct cs_view url)
@@ -52,7 +52,7 @@ void urls_set(struct urls *urls, struct cs_view node, struct cs_view url)
         remove_at(urls, 0);
     }
     struct node_url *entry = &urls->entries[urls->count++];
-    *entry = (struct node_url){0};
+    *entry = (struct node_url){};
     buffer_append(&entry->node, node.data, node.bytes);
     buffer_append(&entry->url, url.data, url.bytes);
 }
@@ -70,7 +70,7 @@ uint64_t urls_digest(const struct urls *urls)
 
 void urls_save(const struct urls *urls, struct cs_buffer *out)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     for (uint32_t i = 0; i < urls->count; i++) {
         const struct node_url *entry = &urls->entries[i];
         const uint64_t words[RECORD_WORDS] = {KV_LATER_URL, entry->node.bytes};
@@ -86,7 +86,7 @@ void urls_save(const struct urls *urls, struct cs_buffer *out)
 bool urls_load(struct urls *urls, struct cs_view fields)
 {
     uint64_t words[RECORD_WORDS];
-    struct cs_view text = {0};
+    struct cs_view text = {};
     if (!kv_record_take_mixed(fields, words, RECORD_WORDS, &text) || words[1] < 1 ||
         words[1] > LIMIT_KEY_BYTES || words[1] >= text.bytes ||
         text.bytes - words[1] > URL_BYTES_MAX) {

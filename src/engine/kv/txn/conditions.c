@@ -45,11 +45,11 @@ static int compare_signed(int64_t left, uint64_t operand)
 /* For any condition but CONDITION_COUNT and CONDITION_CLAIM. NULL is a missing key. */
 static bool holds_for(const struct condition *condition, const struct item *item)
 {
-    const struct kv_item view = item != NULL ? item_view(item) : (struct kv_item){0};
+    const struct kv_item view = item != nullptr ? item_view(item) : (struct kv_item){};
     if (condition_is_textual(condition)) {
         struct cs_view text =
             condition->what == CONDITION_OWNER ? view.owner : view.value;
-        return item != NULL &&
+        return item != nullptr &&
                relate(condition->relation, view_compare(text, condition->text));
     }
     if (condition->what == CONDITION_LEASE) {
@@ -58,8 +58,8 @@ static bool holds_for(const struct condition *condition, const struct item *item
     }
     if (condition->what == CONDITION_NUMBER) {
         int64_t counter = 0;
-        bool is_number = item == NULL || (view.value.bytes <= LIMIT_NUMBER_BYTES &&
-                                          operation_read_number(view.value, &counter));
+        bool is_number = item == nullptr || (view.value.bytes <= LIMIT_NUMBER_BYTES &&
+                                             operation_read_number(view.value, &counter));
         return is_number &&
                relate(condition->relation, compare_signed(counter, condition->number));
     }
@@ -102,7 +102,7 @@ static enum cs_status test_range(const struct kv *kv,
             return CS_PRECONDITION;
         }
     }
-    return status_of(!is_empty || holds_for(condition, NULL));
+    return status_of(!is_empty || holds_for(condition, nullptr));
 }
 
 enum cs_status conditions_test_one(const struct kv *kv,
@@ -110,7 +110,8 @@ enum cs_status conditions_test_one(const struct kv *kv,
                                    uint64_t *visited,
                                    const struct item **out_item)
 {
-    *out_item = condition->end.bytes > 0 ? NULL : items_find(&kv->items, condition->key);
+    *out_item =
+        condition->end.bytes > 0 ? nullptr : items_find(&kv->items, condition->key);
     if (condition->what == CONDITION_CLAIM) {
         return locks_test_claims(kv, range_of(condition), visited);
     }
@@ -131,7 +132,7 @@ enum cs_status conditions_test(const struct kv *kv,
                                uint64_t *visited)
 {
     enum cs_status status = CS_OK;
-    const struct item *item = NULL;
+    const struct item *item = nullptr;
     for (uint32_t i = 0; i < count && status == CS_OK; i++) {
         status = conditions_test_one(kv, &conditions[i], visited, &item);
     }
@@ -216,7 +217,7 @@ bool kv_find_obstacle(const struct kv *kv,
         return conditions_find_obstacle(kv, conditions, count, out_obstacle);
     }
     if (!state_decode(kv, command, &branches) || branches.count > 1 ||
-        branches.guards != NULL) {
+        branches.guards != nullptr) {
         *out_obstacle = (struct kv_obstacle){.is_final = true};
         return true;
     }
@@ -240,9 +241,9 @@ static void describe_found(const struct kv *kv,
         int bytes = snprintf(digits, COUNT_TEXT_BYTES, "%" PRIu64, count);
         out->has_value = true;
         out->value = view_of(digits, (size_t)bytes);
-    } else if (item != NULL && condition->what == CONDITION_LEASE) {
+    } else if (item != nullptr && condition->what == CONDITION_LEASE) {
         out->lease = item_view(item).lease;
-    } else if (item != NULL &&
+    } else if (item != nullptr &&
                (condition_is_textual(condition) || condition->what == CONDITION_NUMBER)) {
         const struct kv_item view = item_view(item);
         out->value = condition->what == CONDITION_OWNER ? view.owner : view.value;
@@ -261,9 +262,9 @@ void kv_explain(const struct kv *kv, const struct command *command, struct cs_bu
     }
     for (uint32_t i = 0; i < branches.total.condition_count; i++) {
         const struct condition *condition = &branches.conditions[i];
-        const struct item *item = NULL;
+        const struct item *item = nullptr;
         enum cs_status status = conditions_test_one(kv, condition, &visited, &item);
-        item = status == CS_TOO_MANY ? NULL : item;
+        item = status == CS_TOO_MANY ? nullptr : item;
         struct key_result result = item_result(status, item);
         // The result points into it.
         // cppcheck-suppress variableScope
@@ -281,7 +282,7 @@ void conditions_describe_failure(struct kv *kv,
 {
     struct cs_buffer *results = &kv->scratch->results;
     struct kv_obstacle obstacle;
-    const struct item *item = NULL;
+    const struct item *item = nullptr;
     if (kv_find_obstacle(kv, command, &obstacle) && !obstacle.is_range &&
         obstacle.what != CONDITION_CREATED) { // the fence names another key
         item = items_find(&kv->items, obstacle.key);

@@ -29,7 +29,7 @@ test_branch(const struct kv *kv, struct reduction *reduction, uint64_t *visited)
         struct condition condition =
             branches
                 ->conditions[reduction->passed.condition_count + reduction->condition];
-        const struct item *last = NULL;
+        const struct item *last = nullptr;
         if (reduction->rest_bytes > 0) {
             condition.key = view_of(reduction->rest, reduction->rest_bytes);
         }

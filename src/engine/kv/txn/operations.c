@@ -46,7 +46,7 @@ static enum kv_reason
 add_amount(const struct item *item, const struct operation *operation, int64_t *out_sum)
 {
     int64_t number = 0;
-    if (item != NULL && !operation_read_number(item_value(item), &number)) {
+    if (item != nullptr && !operation_read_number(item_value(item), &number)) {
         return REASON_NO_NUMBER;
     }
     return ckd_add(out_sum, number, operation->amount) ? REASON_OVERFLOW : REASON_NONE;
@@ -68,7 +68,7 @@ static enum kv_reason check_sum(const struct kv *kv, const struct operation *ope
 {
     int64_t sum = 0;
     const struct item *item = items_find(&kv->items, operation->key);
-    bool is_long = item != NULL && item->value_bytes > LIMIT_NUMBER_BYTES;
+    bool is_long = item != nullptr && item->value_bytes > LIMIT_NUMBER_BYTES;
     // Only old logs add to a long number.
     return is_long && kv->level >= LEVEL_SHORT_NUMBERS
                ? REASON_NO_NUMBER
@@ -80,8 +80,8 @@ static size_t size_given(const struct kv *kv, const struct operation *operation)
 {
     const struct item *kept = (operation->flags & OPERATION_KEEPS_VALUE) != 0
                                   ? items_find(&kv->items, operation->key)
-                                  : NULL;
-    return kept != NULL ? kept->value_bytes : operation->value.bytes;
+                                  : nullptr;
+    return kept != nullptr ? kept->value_bytes : operation->value.bytes;
 }
 
 static size_t size_of_number(const struct kv *kv, const struct operation *operation)
@@ -110,7 +110,7 @@ static void return_number(struct change *change, int64_t number)
 
 static void return_item(struct change *change, const struct item *item)
 {
-    if (item != NULL && (change->operation->flags & OPERATION_PREV_ITEM) != 0) {
+    if (item != nullptr && (change->operation->flags & OPERATION_PREV_ITEM) != 0) {
         const struct kv_item view = item_view(item);
         struct response_item previous = response_item_of(&view, true);
         previous.lease = view.lease;
@@ -122,7 +122,7 @@ static void return_item(struct change *change, const struct item *item)
 static void return_previous(struct change *change)
 {
     return_item(change, change->item);
-    if (change->item != NULL && (change->operation->flags & OPERATION_PREV) != 0) {
+    if (change->item != nullptr && (change->operation->flags & OPERATION_PREV) != 0) {
         change->has_value = true;
         change->value = keep_text(change->texts, item_value(change->item));
     }
@@ -137,7 +137,7 @@ static void set_ttl(struct kv_item *item, uint64_t ttl_ms, uint64_t time_ms)
 /* Writes the key with the value, TTL and owner in `to`. */
 static enum cs_status write(struct kv *kv, struct change *change, struct kv_item *to)
 {
-    bool is_new = change->item == NULL;
+    bool is_new = change->item == nullptr;
     kv->revision = change->revision;
     to->created_revision = is_new ? change->revision : change->item->created_revision;
     to->modified_revision = change->revision;
@@ -152,7 +152,7 @@ static enum cs_status apply_put(struct kv *kv, struct change *change)
     const struct operation *operation = change->operation;
     struct kv_item to = {.key = operation->key, .value = operation->value};
     return_previous(change);
-    if (change->item != NULL && (operation->flags & OPERATION_KEEPS_VALUE) != 0) {
+    if (change->item != nullptr && (operation->flags & OPERATION_KEEPS_VALUE) != 0) {
         // A copy, because the write may move the item. `prev` has made one already.
         to.value = change->has_value ? change->value
                                      : keep_text(change->texts, item_value(change->item));
@@ -176,13 +176,13 @@ static enum cs_status apply_put(struct kv *kv, struct change *change)
 
 static enum cs_status apply_delete(struct kv *kv, struct change *change)
 {
-    if (change->item == NULL) {
+    if (change->item == nullptr) {
         return CS_NOT_FOUND;
     }
     return_previous(change);
     kv->revision = change->revision;
     state_remove(kv, change->item, REASON_DELETED);
-    change->item = NULL;
+    change->item = nullptr;
     return CS_DELETED;
 }
 
@@ -224,7 +224,7 @@ static enum cs_status apply_clear(struct kv *kv, struct change *change)
         item = next;
     }
     return_number(change, count);
-    change->item = NULL;
+    change->item = nullptr;
     return CS_DELETED;
 }
 
@@ -256,7 +256,7 @@ bool operation_shortens_life(const struct kv *kv, const struct operation *touch)
 /* A renewal keeps the key's revision. A touch that shortens the key's life is a write. */
 static enum cs_status apply_touch(struct kv *kv, struct change *change)
 {
-    if (change->item == NULL) {
+    if (change->item == nullptr) {
         return CS_NOT_FOUND;
     }
     struct kv_item to = item_view(change->item);
@@ -280,7 +280,7 @@ static enum cs_status apply_incr(struct kv *kv, struct change *change)
     CHECK(cause == REASON_NONE); // operation_check()
     return_number(change, sum);
     struct kv_item to = {.key = change->operation->key, .value = change->value};
-    if (change->item == NULL) {
+    if (change->item == nullptr) {
         set_ttl(&to, change->operation->ttl_ms, change->time_ms);
     } else { // a rate limit's window starts at its first event
         struct kv_item old = item_view(change->item);
@@ -321,14 +321,14 @@ bool operation_is_removal(const struct operation *operation)
 bool operation_deletes(const struct kv *kv, const struct operation *operation)
 {
     enum op_effect effect = op_effect(operation->number);
-    return effect == EFFECT_CLEARS ||
-           (effect == EFFECT_DELETES && items_find(&kv->items, operation->key) != NULL);
+    return effect == EFFECT_CLEARS || (effect == EFFECT_DELETES &&
+                                       items_find(&kv->items, operation->key) != nullptr);
 }
 
 bool operation_keeps_owner(const struct operation *operation, const struct item *item)
 {
-    return item != NULL && (op_row_of(operation->number)->ownership == OWNER_KEPT ||
-                            (operation->flags & OPERATION_KEEPS) != 0);
+    return item != nullptr && (op_row_of(operation->number)->ownership == OWNER_KEPT ||
+                               (operation->flags & OPERATION_KEEPS) != 0);
 }
 
 size_t operation_value_bytes(const struct kv *kv, const struct operation *operation)
@@ -341,7 +341,7 @@ static uint64_t expiry_growth(const struct operation *operation, const struct it
 {
     bool expires =
         operation->ttl_ms > 0 || operation->owner.bytes > 0 || operation->lease != 0;
-    return expires && (item == NULL || !item->has_expiry) ? sizeof(struct expiry) : 0;
+    return expires && (item == nullptr || !item->has_expiry) ? sizeof(struct expiry) : 0;
 }
 
 /* True for an incr whose sum is no longer than the item's value. */
@@ -361,21 +361,21 @@ uint64_t operation_growth(const struct kv *kv, const struct operation *operation
         return 0;
     }
     const struct item *item =
-        effect == EFFECT_CREATES ? NULL : items_find(&kv->items, operation->key);
+        effect == EFFECT_CREATES ? nullptr : items_find(&kv->items, operation->key);
     if (effect == EFFECT_RENEWS || fits_counter(operation, item)) {
-        return item != NULL ? expiry_growth(operation, item) : 0;
+        return item != nullptr ? expiry_growth(operation, item) : 0;
     }
     uint64_t bytes =
         operation_value_bytes(kv, operation) + expiry_growth(operation, item);
-    return item == NULL ? items_count_bytes(1, operation->key.bytes + bytes)
-                        : minus(bytes, item->value_bytes);
+    return item == nullptr ? items_count_bytes(1, operation->key.bytes + bytes)
+                           : minus(bytes, item->value_bytes);
 }
 
 /* True if the key exists after `last`, the request's only operation on it, or NULL. */
 static bool exists_after(const struct item *item, const struct operation *last)
 {
-    if (last == NULL) {
-        return item != NULL;
+    if (last == nullptr) {
+        return item != nullptr;
     }
     switch (op_effect(last->number)) {
     case EFFECT_STORES:
@@ -388,20 +388,20 @@ static bool exists_after(const struct item *item, const struct operation *last)
     case EFFECT_NONE:
         break;
     }
-    return item != NULL;
+    return item != nullptr;
 }
 
 /* The key's owner after `last`, or an empty view. The key must exist then. */
 static struct cs_view owner_after(const struct item *item, const struct operation *last)
 {
-    bool keeps = last == NULL || operation_keeps_owner(last, item);
+    bool keeps = last == nullptr || operation_keeps_owner(last, item);
     return keeps ? item_view(item).owner : last->owner;
 }
 
 /* Likewise a lease. */
 static bool is_leased_after(const struct item *item, const struct operation *last)
 {
-    bool keeps = last == NULL || operation_keeps_owner(last, item);
+    bool keeps = last == nullptr || operation_keeps_owner(last, item);
     return (keeps ? item_lease(item) : last->lease) != 0;
 }
 
@@ -409,14 +409,14 @@ static bool is_leased_after(const struct item *item, const struct operation *las
 static bool is_owning(const struct kv *kv, struct cs_view key)
 {
     const struct owner *owner = expiries_find_owner(&kv->items.expiries, key);
-    return owner != NULL && owner->owned_count > 0;
+    return owner != nullptr && owner->owned_count > 0;
 }
 
 /* Only for old logs: the limit below LEVEL_QUOTA, which ignores the request's other operations. */
 static bool is_owner_full(const struct kv *kv, struct cs_view key)
 {
     const struct owner *owner = expiries_find_owner(&kv->items.expiries, key);
-    return owner != NULL && owner->owned_count >= LIMIT_OWNED_KEYS;
+    return owner != nullptr && owner->owned_count >= LIMIT_OWNED_KEYS;
 }
 
 /* `last` is the request's operation on the owner, or NULL. */
@@ -456,7 +456,8 @@ check_lease(const struct kv *kv, uint64_t user, const struct operation *operatio
     }
     const struct item *item = items_find(&kv->items, operation->key);
     if (is_touch) {
-        return item != NULL && item_lease(item) != 0 ? REASON_KEY_IS_LEASED : REASON_NONE;
+        return item != nullptr && item_lease(item) != 0 ? REASON_KEY_IS_LEASED
+                                                        : REASON_NONE;
     }
     if (operation_keeps_owner(operation, item)) {
         return REASON_NONE;
@@ -475,11 +476,11 @@ static bool would_cascade(const struct kv *kv,
                           const void *request)
 {
     const struct owner *owner = expiries_find_owner(&kv->items.expiries, key);
-    struct expiry *owned = owner != NULL ? LIST_FIRST(&owner->owned) : NULL;
-    for (; owned != NULL; owned = LIST_NEXT(owned, owned)) {
+    struct expiry *owned = owner != nullptr ? LIST_FIRST(&owner->owned) : nullptr;
+    for (; owned != nullptr; owned = LIST_NEXT(owned, owned)) {
         const struct item *item = item_of_expiry(owned);
         const struct operation *last = find(request, item_key(item));
-        if (last == NULL || op_effect(last->number) == EFFECT_CLEARS ||
+        if (last == nullptr || op_effect(last->number) == EFFECT_CLEARS ||
             operation_keeps_owner(last, item)) {
             return true;
         }
@@ -522,7 +523,7 @@ enum kv_reason operation_check(const struct kv *kv,
                                const void *request)
 {
     if ((operation->flags & OPERATION_MUST_EXIST) != 0 &&
-        items_find(&kv->items, operation->key) == NULL) {
+        items_find(&kv->items, operation->key) == nullptr) {
         return REASON_KEY_MISSING;
     }
     if (operation->planned_at != 0 && is_plan_outdated(kv, operation)) {
@@ -555,10 +556,10 @@ size_t operation_result_bytes(const struct kv *kv, const struct operation *opera
     static const size_t NUMBERS_BYTES = 64; // includes a number as text
     const struct item *item = (operation->flags & OPERATION_PREV) != 0
                                   ? items_find(&kv->items, operation->key)
-                                  : NULL;
+                                  : nullptr;
     bool has_key = op_row_of(operation->number)->returns == RETURNS_KEY;
     return NUMBERS_BYTES + (has_key ? operation->key.bytes : 0) +
-           (item == NULL ? 0 : item->value_bytes);
+           (item == nullptr ? 0 : item->value_bytes);
 }
 
 void operation_apply(struct kv *kv,
@@ -593,7 +594,7 @@ bool operation_clear_some(struct kv *kv,
                           struct key_result *out_result)
 {
     struct item *item = items_find_from(&kv->items, operation->key);
-    while (item != NULL && range_reaches(operation_range(operation), item_key(item))) {
+    while (item != nullptr && range_reaches(operation_range(operation), item_key(item))) {
         struct item *next = items_next(item);
         if (locks_spare(kv, item)) {
             item = next;

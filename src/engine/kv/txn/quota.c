@@ -25,14 +25,15 @@ struct tally {
 /* NULL: the item is missing or has no owner. */
 static const struct owner *owner_of(struct item *item)
 {
-    return item != NULL && item->has_expiry ? item_expiry(item)->owner : NULL;
+    return item != nullptr && item->has_expiry ? item_expiry(item)->owner : nullptr;
 }
 
 /* ---- owners ---- */
 
 static void count_gain(struct tally *tally, const struct owner *owner, int64_t keys)
 {
-    if (owner == NULL || owner->owned_count + tally->request->count <= LIMIT_OWNED_KEYS) {
+    if (owner == nullptr ||
+        owner->owned_count + tally->request->count <= LIMIT_OWNED_KEYS) {
         return;
     }
     uint32_t at = 0;
@@ -87,12 +88,12 @@ static bool fills_a_lease(const struct kv *kv, const struct quota_request *reque
     for (uint32_t i = 0; i < request->count; i++) {
         const struct operation *operation = &request->operations[i];
         const struct lease *lease = leases_find(&kv->items.leases, operation->lease);
-        if (lease == NULL || lease->key_count + request->count <= LIMIT_OWNED_KEYS) {
+        if (lease == nullptr || lease->key_count + request->count <= LIMIT_OWNED_KEYS) {
             continue;
         }
         const struct item *item = items_find(&kv->items, operation->key);
         if (operation_keeps_owner(operation, item) ||
-            (item != NULL && item_lease(item) == operation->lease)) {
+            (item != nullptr && item_lease(item) == operation->lease)) {
             continue;
         }
         uint64_t keys = lease->key_count;
@@ -113,7 +114,7 @@ static bool fills_a_lease(const struct kv *kv, const struct quota_request *reque
 static void count_owned(struct tally *tally, struct cs_view key)
 {
     const struct owner *owner = expiries_find_owner(&tally->kv->items.expiries, key);
-    if (owner != NULL) {
+    if (owner != nullptr) {
         uint64_t count = owner->owned_count;
         tally->removed += count < LIMIT_OWNED_KEYS ? count : LIMIT_OWNED_KEYS;
         // Its name is read several times. One owner is free, as in removes_too_many().
@@ -125,8 +126,8 @@ static void count_owned(struct tally *tally, struct cs_view key)
 static bool is_removed(const struct quota_request *request, const struct owner *owner)
 {
     const struct operation *operation =
-        owner == NULL ? NULL : request->find(request->context, owner_key(owner));
-    return operation != NULL && operation_is_removal(operation);
+        owner == nullptr ? nullptr : request->find(request->context, owner_key(owner));
+    return operation != nullptr && operation_is_removal(operation);
 }
 
 /* One owner is not counted, so that a prefix may cover an owner with the maximum of keys. */
@@ -154,7 +155,7 @@ static void count_cleared(struct tally *tally, const struct operation *clear)
     }
     struct item *item = items_find_from(&tally->kv->items, clear->key);
     const struct item *end = items_find_end(&tally->kv->items, operation_range(clear));
-    const struct owner *last_owner = NULL;
+    const struct owner *last_owner = nullptr;
     bool is_last_removed = false;
     while (item != end && tally->visited <= LIMIT_CLEARED_KEYS + 1) {
         tally->visited++;
@@ -166,7 +167,8 @@ static void count_cleared(struct tally *tally, const struct operation *clear)
             }
             tally->removed += is_last_removed ? 0 : 1;
             count_owned(tally, item_view(item).key);
-            if (owner != NULL && tally->gain_count > 0 && !locks_spare(tally->kv, item)) {
+            if (owner != nullptr && tally->gain_count > 0 &&
+                !locks_spare(tally->kv, item)) {
                 count_gain(tally, owner, -1);
             }
         }

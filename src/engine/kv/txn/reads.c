@@ -41,7 +41,7 @@ static uint64_t limit_of(const struct operation *list)
 /* 0 if the item is NULL. */
 static uint64_t bytes_of(const struct item *item, bool has_value)
 {
-    if (item == NULL) {
+    if (item == nullptr) {
         return 0;
     }
     const struct kv_item view = item_view(item);
@@ -55,8 +55,8 @@ bytes_after(const struct kv *kv, const struct operation *store, bool has_value)
 {
     bool may_keep = op_row_of(store->number)->ownership == OWNER_KEPT ||
                     (store->flags & OPERATION_KEEPS) != 0;
-    const struct item *old = may_keep ? items_find(&kv->items, store->key) : NULL;
-    size_t owner_bytes = old != NULL ? item_view(old).owner.bytes : 0;
+    const struct item *old = may_keep ? items_find(&kv->items, store->key) : nullptr;
+    size_t owner_bytes = old != nullptr ? item_view(old).owner.bytes : 0;
     owner_bytes = store->owner.bytes > owner_bytes ? store->owner.bytes : owner_bytes;
     if (may_keep && owner_bytes < LIMIT_SHORT_KEY_BYTES) {
         owner_bytes = LIMIT_SHORT_KEY_BYTES; // another count needs a new level (K3)
@@ -84,11 +84,11 @@ static void count_stored(struct tally *tally, const struct operation *list)
 static struct cs_view
 group_of(const struct operation *list, size_t from, struct cs_view key)
 {
-    const uint8_t *end = NULL;
+    const uint8_t *end = nullptr;
     if (list->listing.delimiter != 0 && key.bytes > from) {
         end = memchr(key.data + from, list->listing.delimiter, key.bytes - from);
     }
-    return view_of(key.data, end == NULL ? 0 : (size_t)(end - key.data) + 1);
+    return view_of(key.data, end == nullptr ? 0 : (size_t)(end - key.data) + 1);
 }
 
 static bool is_wanted(const struct item *item, const struct listing *listing)
@@ -127,7 +127,8 @@ static void count_page(struct tally *tally, const struct operation *list)
                       (listing->owner.bytes > 0 || tally->kv->level < LEVEL_FREE_COUNTS);
     struct item *item =
         items_find_from(items, view_compare(last, range.key) > 0 ? last : range.key);
-    while (item != NULL && range_reaches(range, item_key(item)) && !is_exceeded(tally)) {
+    while (item != nullptr && range_reaches(range, item_key(item)) &&
+           !is_exceeded(tally)) {
         const struct cs_view group = group_of(list, prefix_bytes, item_key(item));
         const struct cs_view entry = group.bytes > 0 ? group : item_key(item);
         const bool is_listed =
@@ -155,7 +156,7 @@ count_owned(struct tally *tally, const struct operation *list, const struct owne
 {
     uint64_t sum = 0;
     uint64_t largest = 0;
-    struct expiry *expiry = NULL;
+    struct expiry *expiry = nullptr;
     LIST_FOREACH(expiry, &owner->owned, owned)
     {
         const struct item *item = item_of_expiry(expiry);
@@ -180,10 +181,10 @@ static void count_list(struct tally *tally, const struct operation *list)
     }
     const struct owner *owner =
         expiries_find_owner(&tally->kv->items.expiries, list->listing.owner);
-    if (owner != NULL && owner->owned_count <= SMALL_OWNER_KEYS) {
+    if (owner != nullptr && owner->owned_count <= SMALL_OWNER_KEYS) {
         tally->visited += owner->owned_count;
         count_owned(tally, list, owner);
-    } else if (owner != NULL) {
+    } else if (owner != nullptr) {
         tally->visited += SMALL_OWNER_KEYS;
         count_page(tally, list);
     }
@@ -194,7 +195,7 @@ static void count_list(struct tally *tally, const struct operation *list)
 static void count_get(struct tally *tally, const struct operation *get)
 {
     const struct operation *write = write_set_find(tally->write_set, get->key);
-    tally->bytes += write != NULL && write < get && operation_stores(write)
+    tally->bytes += write != nullptr && write < get && operation_stores(write)
                         ? bytes_after(tally->kv, write, true)
                         : bytes_of(items_find(&tally->kv->items, get->key), true);
 }
@@ -206,7 +207,7 @@ static void count_previous(struct tally *tally, const struct operation *write)
         return;
     }
     struct item *item = items_find_from(&tally->kv->items, write->key);
-    while (item != NULL && range_reaches(operation_range(write), item_key(item)) &&
+    while (item != nullptr && range_reaches(operation_range(write), item_key(item)) &&
            !is_exceeded(tally)) {
         tally->bytes += bytes_of(item, true);
         tally->work += WORK_OF_VISIT;
@@ -306,11 +307,12 @@ static uint64_t earlier(uint64_t one_ms, uint64_t other_ms)
 uint64_t kv_ttl_left_ms(const struct kv *kv, const struct kv_item *item, uint64_t time_ms)
 {
     const struct lease *lease =
-        item->lease != 0 ? leases_find(&kv->items.leases, item->lease) : NULL;
-    uint64_t deadline_ms = lease != NULL ? lease->terms.deadline_ms : item->deadline_ms;
+        item->lease != 0 ? leases_find(&kv->items.leases, item->lease) : nullptr;
+    uint64_t deadline_ms =
+        lease != nullptr ? lease->terms.deadline_ms : item->deadline_ms;
     const struct item *owner =
-        item->owner.bytes > 0 ? items_find(&kv->items, item->owner) : NULL;
-    if (owner != NULL) {
+        item->owner.bytes > 0 ? items_find(&kv->items, item->owner) : nullptr;
+    if (owner != nullptr) {
         deadline_ms = earlier(deadline_ms, item_view(owner).deadline_ms);
     }
     if (deadline_ms == 0) {
@@ -323,8 +325,8 @@ static void
 run_get(const struct kv *kv, struct cs_view key, uint64_t time_ms, struct key_result *out)
 {
     const struct item *item = items_find(&kv->items, key);
-    *out = item_result(item != NULL ? CS_OK : CS_NOT_FOUND, item);
-    if (item != NULL) {
+    *out = item_result(item != nullptr ? CS_OK : CS_NOT_FOUND, item);
+    if (item != nullptr) {
         const struct kv_item view = item_view(item);
         out->has_value = true;
         out->value = view.value;

@@ -14,8 +14,8 @@ static void add_operation(const struct kv *kv,
                           const struct operation *operation,
                           struct kv_renewal *renewal)
 {
-    struct kv_lease lease = {0};
-    struct kv_item item = {0};
+    struct kv_lease lease = {};
+    struct kv_item item = {};
     if (operation->number == OP_LEASE_GRANT) {
         lower(&renewal->ttl_ms, (uint64_t)operation->amount);
     } else if (operation->number == OP_LEASE_RENEW) {

@@ -20,7 +20,7 @@ static uint64_t find_highest(const struct kv *kv, struct cs_view prefix)
     limit[prefix.bytes] = '9' + 1;
     const struct item *last =
         items_find_before(&kv->items, view_of(limit, prefix.bytes + 1));
-    if (last == NULL || !item_begins_with(last, prefix) ||
+    if (last == nullptr || !item_begins_with(last, prefix) ||
         last->key_bytes < prefix.bytes + ADDED_NAME_BYTES) {
         return 0;
     }
@@ -36,7 +36,7 @@ static bool is_taken(const struct kv *kv, struct cs_view name)
     // Only old logs have no suffixes.
     return kv->level >= LEVEL_SEVERAL_ADDS
                ? items_count(&kv->items, (struct key_range){.key = name}) > 0
-               : items_find(&kv->items, name) != NULL;
+               : items_find(&kv->items, name) != nullptr;
 }
 
 static struct cs_view

@@ -151,7 +151,7 @@ static const struct operation *prepare(const struct kv *kv,
     count_parts(kv, branches);
     scratch->results.bytes = 0;
     *out_count = 0;
-    if (branches->guards != NULL) {
+    if (branches->guards != nullptr) {
         guards_begin(&scratch->reduction, branches, storage);
         if (guards_reduce(kv, &scratch->reduction, &checked.visited)) {
             *out_count = check_reduced(kv, &checked, &scratch->reduction, out_response);
@@ -287,7 +287,7 @@ void txn_apply(struct kv *kv,
 {
     struct txn_run *run = &kv->scratch->run;
     struct branches branches;
-    const char *reason = NULL;
+    const char *reason = nullptr;
     if (!branches_unpack(command->branches, &run->storage, &branches, &reason)) {
         // All nodes refuse a malformed command alike; an unknown one halts this node (K3).
         out_response->result.status =
@@ -301,7 +301,7 @@ void txn_apply(struct kv *kv,
     run->revision = kv->revision + 1;
     // A transaction with a session or an idempotency key cannot pause, because the caller stores
     // its response on return.
-    if (branches.guards != NULL && command->session == 0 && command->once.bytes == 0) {
+    if (branches.guards != nullptr && command->session == 0 && command->once.bytes == 0) {
         count_parts(kv, &branches);
         guards_begin(&run->reduction, &branches, &run->storage);
         run->stage = TXN_TESTING;
@@ -361,7 +361,7 @@ bool kv_has_ended_lock(const struct kv *kv,
     uint32_t branch = replay->trace.branch > 0 ? replay->trace.branch - 1u : 0;
     if (status_applied(replay->result.status) != CS_APPLIED_YES ||
         !state_decode(kv, command, &branches) || branch >= branches.count ||
-        branches.guards != NULL) {
+        branches.guards != nullptr) {
         return false;
     }
     const struct operation *operation = branches.operations;
@@ -381,7 +381,8 @@ bool kv_has_ended_lock(const struct kv *kv,
             continue;
         }
         const struct item *item = items_find(&kv->items, operation->key);
-        if (item == NULL || item_view(item).created_revision != result.created_revision) {
+        if (item == nullptr ||
+            item_view(item).created_revision != result.created_revision) {
             return true;
         }
     }
@@ -429,7 +430,7 @@ bool kv_deletes(const struct kv *kv, const struct command *command)
         return auth_commands_growth(&command->op) == 0;
     }
     if (command->op.number == OP_LEASE_REVOKE) {
-        return leases_find(&kv->items.leases, command->op.lease) != NULL;
+        return leases_find(&kv->items.leases, command->op.lease) != nullptr;
     }
     if (!state_decode(kv, command, &branches)) {
         return false;

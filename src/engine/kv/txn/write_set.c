@@ -65,10 +65,10 @@ struct txn_trace write_set_init(struct write_set *out,
     }
     qsort((void *)out->sorted, out->count, sizeof(const struct operation *),
           compare_written);
-    const struct operation *farthest = NULL;
+    const struct operation *farthest = nullptr;
     for (uint32_t i = 0; i < out->count; i++) {
         const struct operation *next = out->sorted[i];
-        bool overlaps = farthest != NULL && covers(farthest, next->key);
+        bool overlaps = farthest != nullptr && covers(farthest, next->key);
         // Only old logs refuse deletions that overlap.
         if (overlaps && (level < LEVEL_RANGES || !operation_is_removal(farthest) ||
                          !operation_is_removal(next))) {
@@ -78,7 +78,7 @@ struct txn_trace write_set_init(struct write_set *out,
         farthest = !overlaps || ends_later(next, farthest) ? next : farthest;
         out->farthest[i] = farthest;
     }
-    return (struct txn_trace){0};
+    return (struct txn_trace){};
 }
 
 const struct operation *write_set_find(const void *context, struct cs_view key)
@@ -94,7 +94,7 @@ const struct operation *write_set_find(const void *context, struct cs_view key)
     }
     return low > 0 && covers(write_set->farthest[low - 1], key)
                ? write_set->farthest[low - 1]
-               : NULL;
+               : nullptr;
 }
 
 bool write_set_is_before(const struct write_set *write_set,

@@ -55,8 +55,8 @@ static bool has_same_data(const struct operation *put, const struct kv_item *now
 
 static bool is_same(const struct wanted *wanted, const struct item *item)
 {
-    if (item == NULL || wanted->state != WANTED_PRESENT) {
-        return item == NULL && wanted->state == WANTED_MISSING;
+    if (item == nullptr || wanted->state != WANTED_PRESENT) {
+        return item == nullptr && wanted->state == WANTED_MISSING;
     }
     const struct kv_item now = item_view(item);
     return now.ttl_ms == wanted->put.ttl_ms && has_same_data(&wanted->put, &now);
@@ -67,13 +67,13 @@ static bool may(const struct plan *plan, enum op operation, struct cs_view key)
 {
     const struct account *account = kv_account_by_id(plan->kv, plan->query->user);
     const struct user *user = kv_user_by_id(plan->kv, plan->query->user);
-    if (account != NULL) {
+    if (account != nullptr) {
         return !kv_auth_is_enabled(plan->kv) ||
                account_may_run(account,
                                &(struct command){.op = {.number = operation, .key = key}},
-                               &(struct branches){0}, &(struct missing_right){0});
+                               &(struct branches){}, &(struct missing_right){});
     }
-    return user == NULL || user->is_admin ||
+    return user == nullptr || user->is_admin ||
            user_is_granted(user, key, operation == OP_PUT);
 }
 
@@ -113,7 +113,7 @@ static bool has_only_expired(struct plan *plan, struct cs_view key, uint64_t rev
 static bool has_changed(struct plan *plan, struct cs_view key, const struct item *item)
 {
     struct kv_deletion deletion;
-    if (item != NULL) {
+    if (item != nullptr) {
         return item->modified_revision > plan->unchanged_until;
     }
     if (kv_next_deletion(plan->kv, key, &deletion) &&
@@ -159,7 +159,7 @@ static void find_former_owners(struct plan *plan)
         }
         const struct item *owner = items_find(&plan->kv->items, old.owner);
         const bool is_key_reverted = is_reverted(plan, &old);
-        if (owner != NULL &&
+        if (owner != nullptr &&
             (owner != last.item || is_key_reverted != last.is_key_reverted) &&
             owner->modified_revision > plan->query->since) {
             last = (struct former_owner){owner, is_key_reverted};
@@ -281,7 +281,7 @@ static enum undo_action judge_alone(struct plan *plan, const struct wanted *want
         return UNDO_SKIP_CHANGED;
     }
     const enum undo_action held =
-        item != NULL ? spare_held(plan, wanted, item) : UNDO_UPDATE;
+        item != nullptr ? spare_held(plan, wanted, item) : UNDO_UPDATE;
     if (held != UNDO_UPDATE) {
         return held;
     }
@@ -302,7 +302,7 @@ static enum undo_action judge_alone(struct plan *plan, const struct wanted *want
     if (would_bind_owner(plan, put, item)) {
         return UNDO_SKIP_OWNING;
     }
-    return item == NULL ? UNDO_CREATE : UNDO_UPDATE;
+    return item == nullptr ? UNDO_CREATE : UNDO_UPDATE;
 }
 
 static bool is_put(enum undo_action action)
@@ -370,8 +370,8 @@ static bool will_have_owner(struct plan *plan, const struct wanted *wanted)
 static bool would_cascade(struct plan *plan, struct cs_view key)
 {
     const struct owner *owner = find_owned(plan, key);
-    struct expiry *owned = owner != NULL ? LIST_FIRST(&owner->owned) : NULL;
-    for (; owned != NULL; owned = LIST_NEXT(owned, owned)) {
+    struct expiry *owned = owner != nullptr ? LIST_FIRST(&owner->owned) : nullptr;
+    for (; owned != nullptr; owned = LIST_NEXT(owned, owned)) {
         const struct kv_item item = item_view(item_of_expiry(owned));
         plan->target.work += WORK_OF_VISIT;
         if (!is_reverted(plan, &item)) {
@@ -439,14 +439,14 @@ static bool add(struct plan *plan, const struct wanted *wanted, enum undo_action
 {
     const struct cs_view key = wanted->put.key;
     struct undo_change change = {.action = action, .write = {.key = key}};
-    struct kv_item now = {0};
+    struct kv_item now = {};
     if (action == UNDO_NOTHING || (plan->has_pulled && has_key(plan, key))) {
         return true;
     }
     if (!undo_is_skip(action)) {
         (void)kv_get(plan->kv, key, &now);
         change.revision = now.modified_revision;
-        change.current = plan->query->is_confirmed ? view_of(NULL, 0) : now.value;
+        change.current = plan->query->is_confirmed ? view_of(nullptr, 0) : now.value;
         change.write = wanted->put;
         change.write.ttl_left_ms = time_left_after(&wanted->put, &now);
     } else if (action == UNDO_SKIP_NO_OWNER) {
@@ -492,8 +492,8 @@ static bool pull_owner(struct plan *plan, const struct wanted *wanted)
 static bool add_deletion(struct plan *plan, const struct wanted *wanted)
 {
     const struct owner *owner = find_owned(plan, wanted->put.key);
-    struct expiry *owned = owner != NULL ? LIST_FIRST(&owner->owned) : NULL;
-    for (; owned != NULL; owned = LIST_NEXT(owned, owned)) {
+    struct expiry *owned = owner != nullptr ? LIST_FIRST(&owner->owned) : nullptr;
+    for (; owned != nullptr; owned = LIST_NEXT(owned, owned)) {
         struct wanted member;
         const enum undo_action action =
             undo_target_find(&plan->target, item_key(item_of_expiry(owned)), &member)
@@ -514,7 +514,7 @@ static bool
 frees_space(const struct plan *plan, const struct operation *put, enum undo_action action)
 {
     return action == UNDO_DELETE
-               ? find_owned(plan, put->key) == NULL
+               ? find_owned(plan, put->key) == nullptr
                : action == UNDO_UPDATE && put->owner.bytes == 0 &&
                      put->value.bytes <
                          items_find(&plan->kv->items, put->key)->value_bytes;
@@ -552,7 +552,7 @@ static void fill_page(struct plan *plan)
         plan->page.after = wanted.put.key;
         cursor = (struct key_cursor){AFTER_KEY, wanted.put.key};
     }
-    if (query->backup != NULL && query->backup->has_more) {
+    if (query->backup != nullptr && query->backup->has_more) {
         plan->page.has_more = true;
         plan->page.after = query->backup->after;
     }

@@ -105,7 +105,7 @@ static const struct wanted *find_put(const struct undo_target *target,
             low = middle + 1;
         }
     }
-    return low < count ? &puts[low] : NULL;
+    return low < count ? &puts[low] : nullptr;
 }
 
 /* The backup lacks the live keys that lie between its own. */
@@ -116,18 +116,19 @@ static bool next_in_backup(struct undo_target *target,
     const struct wanted *put = find_put(target, cursor);
     const struct item *item = key_cursor_find_item(cursor, &target->kv->items);
     target->work += WORK_OF_STEP;
-    if (item != NULL && (put == NULL || view_compare(item_key(item), put->put.key) < 0)) {
+    if (item != nullptr &&
+        (put == nullptr || view_compare(item_key(item), put->put.key) < 0)) {
         *out_wanted = (struct wanted){.state = WANTED_MISSING, .put.key = item_key(item)};
-    } else if (put != NULL) {
+    } else if (put != nullptr) {
         *out_wanted = *put;
     }
-    return item != NULL || put != NULL;
+    return item != nullptr || put != nullptr;
 }
 
 /* Outside its bounds, a part has only the owners and the markers of its keys. */
 static bool is_in_part(const struct undo_query *query, struct cs_view key)
 {
-    return query->backup == NULL ||
+    return query->backup == nullptr ||
            (view_compare(key, query->after) > 0 &&
             (!query->backup->has_more || view_compare(key, query->backup->after) <= 0));
 }
@@ -139,7 +140,7 @@ bool undo_target_init(struct undo_target *target,
                       const struct undo_query *query)
 {
     *target = (struct undo_target){.kv = kv, .query = query};
-    if (query->backup != NULL) {
+    if (query->backup != nullptr) {
         sort_backup(target);
         return true;
     }
@@ -155,8 +156,8 @@ void undo_target_fini(struct undo_target *target)
 
 static bool next(struct undo_target *target, struct key_cursor cursor, struct wanted *out)
 {
-    return target->query->backup != NULL ? next_in_backup(target, cursor, out)
-                                         : next_in_history(target, cursor, out);
+    return target->query->backup != nullptr ? next_in_backup(target, cursor, out)
+                                            : next_in_history(target, cursor, out);
 }
 
 static bool

@@ -28,7 +28,7 @@ void audit_fini(struct audit *audit)
 void audit_log_event(const struct service_callbacks *callbacks, struct cs_buffer *line)
 {
     buffer_append(line, "", 1);
-    if (callbacks->audit != NULL) {
+    if (callbacks->audit != nullptr) {
         callbacks->audit(
             callbacks->context,
             &(struct audit_line){LOG_SHARE_EVENTS, .text = (char *)line->data});
@@ -45,7 +45,7 @@ static void emit(struct audit *audit, struct audit_line line)
 {
     buffer_append(&audit->line, "", 1);
     line.text = (const char *)audit->line.data;
-    if (audit->callbacks->audit != NULL) {
+    if (audit->callbacks->audit != nullptr) {
         audit->callbacks->audit(audit->callbacks->context, &line);
     }
 }
@@ -102,8 +102,8 @@ bool audit_covers(const struct audit *audit, uint32_t operation)
 bool audit_is_behind(const struct audit *audit, const struct audit_subject *subject)
 {
     enum log_share share = share_of(subject->request->command.op.number);
-    bool is_admin = subject->user == NULL || subject->user->is_admin;
-    if (audit->callbacks->audit_backlog == NULL ||
+    bool is_admin = subject->user == nullptr || subject->user->is_admin;
+    if (audit->callbacks->audit_backlog == nullptr ||
         (share == LOG_SHARE_ADMINISTRATION && is_admin)) {
         return false;
     }
@@ -119,14 +119,14 @@ begin_line(struct cs_buffer *out, const char *event, const struct audit_subject 
         callers_identify(subject->user, &subject->request->caller);
     out->bytes = 0;
     text_append(out, event);
-    audit_add_caller(out, subject->user != NULL ? key.name : view_of(NULL, 0), key.name,
-                     key.address);
+    audit_add_caller(out, subject->user != nullptr ? key.name : view_of(nullptr, 0),
+                     key.name, key.address);
 }
 
 static void add_request(struct cs_buffer *out, const struct audit_subject *subject)
 {
     struct operation operation = subject->request->command.op;
-    operation.key = subject->branches == NULL ? subject->key : view_of(NULL, 0);
+    operation.key = subject->branches == nullptr ? subject->key : view_of(nullptr, 0);
     audit_add_operation(out, &operation);
 }
 
@@ -162,14 +162,14 @@ struct audit_entry *audit_begin(struct audit *audit, const struct audit_subject 
     begin_line(text, "event=audit", subject);
     size_t caller_bytes = text->bytes;
     add_request(text, subject);
-    if (subject->branches != NULL) {
+    if (subject->branches != nullptr) {
         audit_add_steps(text, subject->branches->operations,
                         subject->branches->total.operation_count, nullptr);
     }
     if (request->command.op.number == OP_SNAPSHOT && request->snapshot_slot != 0) {
         audit_add_number(text, "slot", request->snapshot_slot);
         if (request->offset != 0 && is_known_reader(audit, view_of_buffer(text))) {
-            return NULL;
+            return nullptr;
         }
     }
     struct audit_entry *begun = alloc_bytes(sizeof *begun + text->bytes);
@@ -273,17 +273,18 @@ static const struct operation *find_operation(struct audit *audit,
                                               const struct audit_entry *begun)
 {
     struct branches branches;
-    const char *reason = NULL;
+    const char *reason = nullptr;
     if (command->op.number != OP_TXN) {
         return &command->op;
     }
     if (!branches_unpack(command->branches, audit->storage, &branches, &reason) ||
         txn_only_reads(&branches)) {
-        return NULL;
+        return nullptr;
     }
-    bool is_single = begun != NULL ? begun->operation != OP_TXN
-                                   : branches.count == 1 && branches.guards == NULL &&
-                                         branches.total.operation_count == 1;
+    bool is_single = begun != nullptr
+                         ? begun->operation != OP_TXN
+                         : branches.count == 1 && branches.guards == nullptr &&
+                               branches.total.operation_count == 1;
     return is_single ? branches.operations : &command->op;
 }
 
@@ -333,24 +334,24 @@ bool audit_command(struct audit *audit,
 {
     // Each node announces its addresses by itself.
     bool is_wanted =
-        begun != NULL ||
+        begun != nullptr ||
         (is_unwritten(audit) && command->op.number != OP_ANNOUNCE &&
          (audit_covers(audit, command->op.number) || breaks_lock(response->effect)));
-    if (!is_wanted || response->effect == NULL) {
+    if (!is_wanted || response->effect == nullptr) {
         return false;
     }
     const struct operation *operation = find_operation(audit, command, begun);
-    if (operation == NULL || !has_run(operation, response->result.status)) {
+    if (operation == nullptr || !has_run(operation, response->result.status)) {
         return false;
     }
     audit->entry.bytes = audit->tail.bytes = 0;
-    if (begun != NULL) {
+    if (begun != nullptr) {
         buffer_append(&audit->entry, begun->lines, begun->caller_bytes);
     } else {
         text_append(&audit->entry, "event=audit");
         audit_add_caller(&audit->entry,
                          find_author(replica_state(audit->replica), command),
-                         view_of(NULL, 0), view_of(NULL, 0));
+                         view_of(nullptr, 0), view_of(nullptr, 0));
     }
     if (audit_is_order(operation)) {
         buffer_append(&audit->entry, operation->value.data, operation->value.bytes);
@@ -367,12 +368,12 @@ bool audit_command(struct audit *audit,
                    (unsigned long long)next_slot(audit),
                    replica_command_index(audit->replica));
     text_append(&audit->tail, place);
-    if (begun == NULL) {
+    if (begun == nullptr) {
         add_replay_mark(audit);
     }
     enum log_share share = share_of(operation->number);
     emit_entry(audit, view_of_buffer(&audit->entry),
-               (struct audit_line){share, .is_admitted = begun != NULL &&
+               (struct audit_line){share, .is_admitted = begun != nullptr &&
                                                          share == LOG_SHARE_WRITES});
     return true;
 }
@@ -421,7 +422,7 @@ void audit_flush(struct audit *audit, uint64_t now_ms)
         emit_skipped(audit, "event=refusals_not_logged", audit->period.skipped_refusals);
         emit_skipped(audit, "event=deletions_not_logged",
                      audit->period.skipped_deletions);
-        audit->period = (struct audit_period){0};
+        audit->period = (struct audit_period){};
     }
 }
 
@@ -485,7 +486,7 @@ void audit_refusal(struct audit *audit,
 {
     struct audit_period *period = enter_period(audit, now_ms);
     uint32_t *lines =
-        subject->user != NULL ? &period->user_lines : &period->stranger_lines;
+        subject->user != nullptr ? &period->user_lines : &period->stranger_lines;
     if (*lines == AUDIT_PERIOD_REFUSALS) {
         period->skipped_refusals++;
         return;

@@ -35,9 +35,9 @@ void audit_quote(struct cs_buffer *out, struct cs_view key)
     text_append(out, "\"");
     for (size_t at = 0; at < end;) {
         const uint8_t *quote = memchr(key.data + at, '"', end - at);
-        size_t bytes = quote != NULL ? (size_t)(quote - key.data) - at : end - at;
+        size_t bytes = quote != nullptr ? (size_t)(quote - key.data) - at : end - at;
         escape_append(out, view_of(key.data + at, bytes));
-        text_append(out, quote != NULL ? "\\x22" : "");
+        text_append(out, quote != nullptr ? "\\x22" : "");
         at += bytes + 1;
     }
     text_append(out, is_cut ? "\"..." : "\"");
@@ -70,7 +70,7 @@ static void add_auth_change(struct cs_buffer *out, struct cs_view value)
     (void)auth_change_unpack(value, &change);
     text_append(out, auth_action_word(change.action));
     add_text(out,
-             " name=", change.action < AUTH_ROLE_ADD ? change.user : view_of(NULL, 0));
+             " name=", change.action < AUTH_ROLE_ADD ? change.user : view_of(nullptr, 0));
     add_text(out, " role=", change.role);
     if (change.action >= AUTH_ROLE_GRANT) {
         add_text(out, " key=", change.permission.key);
@@ -90,7 +90,7 @@ void audit_add_caller(struct cs_buffer *out,
 {
     text_append(out, " user=");
     escape_append(out, user.bytes > 0 ? user : view_of_text("-"));
-    add_text(out, " certificate=", user.bytes > 0 ? view_of(NULL, 0) : certificate);
+    add_text(out, " certificate=", user.bytes > 0 ? view_of(nullptr, 0) : certificate);
     text_append(out, " address=");
     escape_append(out, address.bytes > 0 ? address : view_of_text("-"));
 }
@@ -148,10 +148,10 @@ void audit_add_outcome(struct cs_buffer *out, const struct response *response)
                                                      : response->branch);
     }
     text_append(out, response->is_replay ? " replay=1" : "");
-    if (effect != NULL && effect->deleted_count > 0) {
+    if (effect != nullptr && effect->deleted_count > 0) {
         audit_add_number(out, "deleted", effect->deleted_count);
     }
-    if (effect != NULL && effect->prior_revision != response->revision) {
+    if (effect != nullptr && effect->prior_revision != response->revision) {
         audit_add_number(out, "revision", response->revision);
     }
 }
@@ -336,8 +336,8 @@ static void add_scalar(struct entry *entry, struct cs_view name, struct reader *
 /* Prints the description of `token ls`, which has every right and no digest. */
 static void add_user(struct entry *entry, const struct user *user)
 {
-    struct cs_buffer text = {0};
-    struct cs_buffer packed = {0};
+    struct cs_buffer text = {};
+    struct cs_buffer packed = {};
     struct json json = json_over(&text);
     char reason[IN_JSON_REASON_BYTES];
     user_put_json(&json, user);
@@ -389,11 +389,11 @@ void audit_add_effect(struct cs_buffer *out,
     struct entry entry = entry_after(out);
     if (op_changes_users(operation->number)) {
         const struct user *user = kv_user_by_name(kv, operation->key);
-        if (user != NULL) {
+        if (user != nullptr) {
             add_user(&entry, user);
         }
         make_room(&entry, 2);
-        if (user != NULL && user_expires_ms(user) != 0) {
+        if (user != nullptr && user_expires_ms(user) != 0) {
             text_format(out, " expires=%s",
                         timestamp_format(user_expires_ms(user) / 1000, 0).text);
         }
@@ -409,7 +409,8 @@ void audit_add_effect(struct cs_buffer *out,
         audit_add_number(out, "before_revision", (uint64_t)operation->amount);
     } else {
         bool creates = op_effect(operation->number) == EFFECT_CREATES;
-        add_text(out, " created=", creates ? response->result.value : view_of(NULL, 0));
+        add_text(out,
+                 " created=", creates ? response->result.value : view_of(nullptr, 0));
         add_terms(out, operation);
         add_owned(&entry, response->effect);
     }

@@ -21,7 +21,7 @@ static void log_brake(const struct brakes *brakes,
                       const char *field,
                       uint64_t number)
 {
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     text_append(&line, event);
     text_append(&line, " caller=");
     audit_quote(&line, view_of_text(brake->order.caller));
@@ -144,16 +144,16 @@ bool brakes_admit(struct brakes *brakes,
         callers_key_of(brakes->usage->callers, identity, &request->caller);
     const struct usage_row *row = usage_row_of(brakes->usage, identity);
     const struct cs_view shown = view_of(row->name, row->name_bytes); // cut and masked
-    struct brake *brake = NULL;                                       // the strictest
+    struct brake *brake = nullptr;                                    // the strictest
     for (struct brake *at = brakes->items; at < brakes->items + brakes->count; at++) {
         if (now_ms < at->until_ms &&
-            (brake == NULL || at->order.rate < brake->order.rate) &&
+            (brake == nullptr || at->order.rate < brake->order.rate) &&
             (brake_matches(at, key.name, key.address) ||
              brake_matches(at, shown, key.address))) {
             brake = at;
         }
     }
-    if (brake == NULL || is_exempt(brakes->replica, request)) {
+    if (brake == nullptr || is_exempt(brakes->replica, request)) {
         return true;
     }
     const uint64_t rate = brake->order.rate;

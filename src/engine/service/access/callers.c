@@ -41,7 +41,7 @@ static bool awaits_time(const struct callers *callers, const struct user *user)
 void callers_note_use(struct callers *callers, const struct user *user)
 {
     struct user_uses *uses = &callers->uses;
-    if (user == NULL || user->id == 0 || user->account != NULL ||
+    if (user == nullptr || user->id == 0 || user->account != nullptr ||
         uses->count == USER_USES_MAX) {
         return;
     }
@@ -88,7 +88,7 @@ void callers_set_roots(struct callers *callers,
                        const struct token_digests *roots,
                        uint32_t count)
 {
-    struct root_token next[SERVICE_ROOTS_MAX] = {0};
+    struct root_token next[SERVICE_ROOTS_MAX] = {};
     CHECK(count <= SERVICE_ROOTS_MAX);
     callers->last_serial++; // for callers_generation(), if tokens are only dropped
     for (uint32_t i = 0; i < count; i++) {
@@ -115,7 +115,7 @@ const struct user *callers_find_account(struct callers *callers,
                                         struct identity *out_identity)
 {
     const struct kv *kv = replica_state(callers->replica);
-    const struct account *account = NULL;
+    const struct account *account = nullptr;
     uint32_t generation = GENERATION_ANY;
     const uint32_t signer =
         caller_has_login(caller)
@@ -127,13 +127,13 @@ const struct user *callers_find_account(struct callers *callers,
         const struct login_claim claim = login_claim_of(caller->credential);
         account = kv_account_by_id(kv, claim.account);
         generation = claim.generation;
-        if (account == NULL || account->generation != generation ||
+        if (account == nullptr || account->generation != generation ||
             !login_tokens_use(&callers->logins, caller)) {
-            return NULL;
+            return nullptr;
         }
     }
-    if (account == NULL || account->is_suspended) {
-        return NULL;
+    if (account == nullptr || account->is_suspended) {
+        return nullptr;
     }
     set_account(callers, account, generation, out_identity);
     out_identity->signer = signer;
@@ -149,11 +149,11 @@ static const struct user *find_token_user(const struct callers *callers,
     if (caller->kind == CREDENTIAL_NAME) {
         return callers->settings->security == SERVICE_OPEN ||
                        user_parent_name(caller->credential).bytes > 0
-                   ? NULL
+                   ? nullptr
                    : kv_user_by_name(kv, caller->credential);
     }
     if (!has_token(caller)) {
-        return NULL;
+        return nullptr;
     }
     return caller->kind == CREDENTIAL_HASH ? kv_user_by_hash(kv, caller->credential.data)
                                            : kv_user_by_key(kv, caller->credential.data);
@@ -164,7 +164,8 @@ static const char *find_lapse(const struct callers *callers, const struct user *
     if (user_is_suspended(user)) {
         return USER_SUSPENDED;
     }
-    return has_expired(callers, user) || awaits_time(callers, user) ? USER_EXPIRED : NULL;
+    return has_expired(callers, user) || awaits_time(callers, user) ? USER_EXPIRED
+                                                                    : nullptr;
 }
 
 /* The account that a certificate or a login token names, whatever its state. */
@@ -184,9 +185,9 @@ static const struct account *find_named_account(struct callers *callers,
 const char *callers_find_lapse(struct callers *callers, const struct caller *caller)
 {
     const struct user *user = find_token_user(callers, caller);
-    if (user != NULL) {
+    if (user != nullptr) {
         return callers->settings->security != SERVICE_OPEN ? find_lapse(callers, user)
-                                                           : NULL;
+                                                           : nullptr;
     }
     const struct account *account = find_named_account(callers, caller);
     return account != nullptr && account->is_suspended ? USER_SUSPENDED : nullptr;
@@ -208,19 +209,19 @@ const struct user *callers_find(struct callers *callers,
                                 const struct caller *caller,
                                 struct identity *out_identity)
 {
-    *out_identity = (struct identity){0};
+    *out_identity = (struct identity){};
     if (has_token(caller)) {
         out_identity->root = find_root(callers, caller->kind, caller->credential.data);
     }
     const struct user *user =
         out_identity->root != 0 ? &ROOT : find_token_user(callers, caller);
-    if (user != NULL && find_lapse(callers, user) != NULL) {
-        return NULL;
+    if (user != nullptr && find_lapse(callers, user) != nullptr) {
+        return nullptr;
     }
-    if (user == NULL && kv_auth_is_enabled(replica_state(callers->replica))) {
+    if (user == nullptr && kv_auth_is_enabled(replica_state(callers->replica))) {
         user = callers_find_account(callers, caller, out_identity);
     }
-    if (user != NULL) {
+    if (user != nullptr) {
         out_identity->user = user->id;
         out_identity->checked = (uint32_t)callers_generation(callers);
         out_identity->visibility = user_may_monitor(user) ? SEES_ALL : SEES_REVISION;
@@ -234,7 +235,7 @@ const struct user *callers_user_of(const struct callers *callers,
     if (identity->generation != 0) {
         const struct account *account =
             kv_account_by_id(replica_state(callers->replica), identity->user);
-        return account != NULL ? account->user : NULL;
+        return account != nullptr ? account->user : nullptr;
     }
     if (identity->user != 0) {
         return kv_user_by_id(replica_state(callers->replica), identity->user);
@@ -244,7 +245,7 @@ const struct user *callers_user_of(const struct callers *callers,
             return &ROOT;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /*
@@ -253,7 +254,7 @@ const struct user *callers_user_of(const struct callers *callers,
  */
 struct caller_key callers_identify(const struct user *user, const struct caller *caller)
 {
-    const struct cs_view name = user != NULL                      ? user->name
+    const struct cs_view name = user != nullptr                   ? user->name
                                 : caller->kind == CREDENTIAL_NAME ? caller->credential
                                                                   : view_of_text("");
     return (struct caller_key){caller->address, caller_user_of(name), caller->source,
@@ -268,7 +269,7 @@ static bool is_account_revoked(const struct callers *callers,
         return callers->settings->security == SERVICE_SECURE;
     }
     const struct account *account = kv_account_by_id(kv, identity->user);
-    if (account == NULL || account->is_suspended) {
+    if (account == nullptr || account->is_suspended) {
         return true;
     }
     return identity->generation != GENERATION_ANY &&
@@ -287,13 +288,14 @@ bool callers_is_revoked(const struct callers *callers, const struct identity *id
     }
     const struct user *user = callers_user_of(callers, identity);
     return (identity->user != 0 || identity->root != 0) &&
-           (user == NULL || user_is_suspended(user) || has_expired(callers, user));
+           (user == nullptr || user_is_suspended(user) || has_expired(callers, user));
 }
 
 /* The rights of an account count only while auth is enabled. */
 static bool is_in_force(const struct callers *callers, const struct user *user)
 {
-    return user->account == NULL || kv_auth_is_enabled(replica_state(callers->replica));
+    return user->account == nullptr ||
+           kv_auth_is_enabled(replica_state(callers->replica));
 }
 
 bool callers_has_lost_admin(const struct callers *callers,
@@ -301,7 +303,7 @@ bool callers_has_lost_admin(const struct callers *callers,
 {
     const struct user *user = callers_user_of(callers, identity);
     return callers_is_revoked(callers, identity) ||
-           (user != NULL && !user->is_admin && is_in_force(callers, user));
+           (user != nullptr && !user->is_admin && is_in_force(callers, user));
 }
 
 bool callers_must_check_again(const struct callers *callers,
@@ -315,14 +317,14 @@ static bool may_run(const struct callers *callers,
                     const struct user *user,
                     const struct command *command)
 {
-    struct branches branches = {0};
-    struct missing_right missing = {0};
-    const char *reason = NULL;
+    struct branches branches = {};
+    struct missing_right missing = {};
+    const char *reason = nullptr;
     if (command->op.number == OP_TXN &&
         !branches_unpack(command->branches, callers->storage, &branches, &reason)) {
         return false;
     }
-    return user->account != NULL
+    return user->account != nullptr
                ? account_may_run(user->account, command, &branches, &missing)
                : token_may_run(user, command, &branches, &missing);
 }
@@ -332,8 +334,8 @@ bool callers_may_still_run(const struct callers *callers,
                            const struct command *command)
 {
     const struct user *user = callers_user_of(callers, identity);
-    if (user != NULL && is_in_force(callers, user) &&
-        (user->account != NULL || user_may_have_lost_rights(user))) {
+    if (user != nullptr && is_in_force(callers, user) &&
+        (user->account != nullptr || user_may_have_lost_rights(user))) {
         if (identity->visibility == SEES_ALL && !user_may_monitor(user)) {
             identity->visibility = SEES_REVISION;
         }
@@ -381,9 +383,9 @@ void identity_redact(const struct identity *identity, struct response *response)
             .id = response->id,
             .result.status = status,
             .is_retryable = response->is_retryable,
-            .detail = status == CS_UNAUTHORIZED ? response->detail : view_of(NULL, 0),
+            .detail = status == CS_UNAUTHORIZED ? response->detail : view_of(nullptr, 0),
         };
-    } else if (identity->visibility != SEES_ALL && PLAIN_MESSAGES[status] != NULL) {
+    } else if (identity->visibility != SEES_ALL && PLAIN_MESSAGES[status] != nullptr) {
         response->detail = view_of_text(PLAIN_MESSAGES[status]);
     }
 }

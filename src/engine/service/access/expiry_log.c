@@ -26,7 +26,7 @@ void expiry_log_flush(struct expiry_log *log)
     }
     log->logged_count = count;
     log->quiet_until_ms = replica_now_ms(log->replica) + QUIET_MS;
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     text_append(&line, "event=keys_expired");
     audit_add_number(&line, "deleted", count);
     audit_add_number(&line, "revision", log->revision);

@@ -23,7 +23,7 @@ bool inherited_leases_allow(const struct replica *replica, const struct request 
         return false;
     }
     uint64_t written = UINT64_MAX;
-    kv_walk_lease(kv, request->command.op.lease, view_of(NULL, 0), note_revision,
+    kv_walk_lease(kv, request->command.op.lease, view_of(nullptr, 0), note_revision,
                   &written);
     return written <= origin_revision_near(origin, 0);
 }

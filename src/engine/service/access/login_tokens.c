@@ -87,7 +87,7 @@ static void compute_mac(const struct login_tokens *tokens,
     memcpy(input, tokens->secrets[secret], CREDENTIAL_BYTES);
     memcpy(input + CREDENTIAL_BYTES, claim, LOGIN_CLAIM_BYTES);
     CHECK(HMAC(EVP_sha256(), kv_login_key(replica_state(tokens->replica)),
-               LOGIN_KEY_BYTES, input, sizeof input, mac, NULL) != NULL);
+               LOGIN_KEY_BYTES, input, sizeof input, mac, nullptr) != nullptr);
     memcpy(out_mac, mac, MAC_BYTES);
 }
 
@@ -111,7 +111,7 @@ static uint32_t signer_of(const uint8_t *key, const uint8_t *secret)
 bool login_tokens_has_signer(const struct login_tokens *tokens, uint32_t signer)
 {
     const uint8_t *key = kv_login_key(replica_state(tokens->replica));
-    for (uint32_t secret = 0; key != NULL && secret < tokens->secret_count; secret++) {
+    for (uint32_t secret = 0; key != nullptr && secret < tokens->secret_count; secret++) {
         if (signer_of(key, tokens->secrets[secret]) == signer) {
             return true;
         }
@@ -122,7 +122,7 @@ bool login_tokens_has_signer(const struct login_tokens *tokens, uint32_t signer)
 uint32_t login_tokens_find_signer(struct login_tokens *tokens, struct cs_view token)
 {
     const uint8_t *key = kv_login_key(replica_state(tokens->replica));
-    if (key == NULL || token.bytes != LOGIN_BYTES) {
+    if (key == nullptr || token.bytes != LOGIN_BYTES) {
         return 0;
     }
     if (memcmp(tokens->verified_key, key, LOGIN_KEY_BYTES) != 0) {
@@ -171,10 +171,10 @@ bool login_tokens_use(struct login_tokens *tokens, const struct caller *caller)
     }
     struct login_use *use =
         login_use_tree_find(&tokens->uses, view_of(token, LOGIN_CLAIM_BYTES));
-    if (unix_ms > expiry_ms && (use == NULL || is_idle(tokens, use, now_ms))) {
+    if (unix_ms > expiry_ms && (use == nullptr || is_idle(tokens, use, now_ms))) {
         return caller->kind == CREDENTIAL_KEPT_LOGIN; // which does not revive it
     }
-    if (use != NULL) {
+    if (use != nullptr) {
         TAILQ_REMOVE(&tokens->by_age, use, by_age);
     } else {
         if (tokens->use_count == LOGIN_USES_MAX ||

@@ -24,7 +24,7 @@ static void derive_digests(struct user *user)
     struct token token;
     struct error ignored;
     if (token_parse(user->token_text, &token, &ignored)) {
-        CHECK(SHA256(token.secret, sizeof token.secret, user->digests.hash) != NULL);
+        CHECK(SHA256(token.secret, sizeof token.secret, user->digests.hash) != nullptr);
         memcpy(user->digests.key, curve_pair_of(token.secret).public_key,
                CREDENTIAL_BYTES);
     }
@@ -56,8 +56,8 @@ void new_users_stamp(struct majority_time now,
                      uint8_t storage[USER_VALUE_BYTES_MAX])
 {
     struct operation *operation = &request->command.op;
-    struct cs_buffer origin = {0};
-    struct cs_buffer value = {0};
+    struct cs_buffer origin = {};
+    struct cs_buffer value = {};
     struct user user;
     struct error ignored; // the state refuses it
     if (operation->value.bytes == 0 || !user_unpack_request(operation, &user, &ignored)) {
@@ -105,7 +105,7 @@ enum cs_status new_users_check(struct callers *callers,
         return CS_OK; // the state refuses it
     }
     const struct caller holder = {.kind = CREDENTIAL_HASH, .credential = hash_of(&user)};
-    if (callers_find(callers, &holder, &identity) != NULL && identity.root != 0) {
+    if (callers_find(callers, &holder, &identity) != nullptr && identity.root != 0) {
         *out_text = IS_ROOT;
         return CS_MALFORMED;
     }
@@ -114,7 +114,7 @@ enum cs_status new_users_check(struct callers *callers,
 
 static void add_rights(struct error *message, const struct user *user)
 {
-    struct cs_buffer text = {0};
+    struct cs_buffer text = {};
     struct json json = json_over(&text);
     user_put_json(&json, user);
     error_add(message, ". It has %.*s", (int)text.bytes, (const char *)text.data);
@@ -125,8 +125,8 @@ static bool
 fits_instead(const struct kv *kv, const struct user *user, const struct user *namesake)
 {
     uint64_t bytes = users_count_text_bytes(user);
-    for (const struct user *other = kv_user_after(kv, view_of(NULL, 0)); other != NULL;
-         other = kv_user_after(kv, other->name)) {
+    for (const struct user *other = kv_user_after(kv, view_of(nullptr, 0));
+         other != nullptr; other = kv_user_after(kv, other->name)) {
         bytes += other != namesake ? users_count_text_bytes(other) : 0;
     }
     return bytes <= LIMIT_USERS_TEXT_BYTES;
@@ -179,19 +179,19 @@ void new_users_explain(const struct kv *kv,
     }
     const struct user *namesake = kv_user_by_name(kv, user.name);
     const struct user *holder = kv_user_by_hash(kv, user.digests.hash);
-    if (holder != NULL && holder != namesake) {
+    if (holder != nullptr && holder != namesake) {
         (void)error_set(message,
                         "this token belongs to the user %.*s already, and cannot have a "
                         "second name; \"consens token new\" prints another",
                         (int)holder->name.bytes, (const char *)holder->name.data);
         return;
     }
-    if (kv_account_by_name(kv, user.name) != NULL) {
+    if (kv_account_by_name(kv, user.name) != nullptr) {
         (void)error_set(message, "a user of etcd's API has this name: choose another, or "
                                  "remove that user with etcdctl user delete");
         return;
     }
-    if (namesake == NULL || response->trace.cause != REASON_NAME_IN_USE) {
+    if (namesake == nullptr || response->trace.cause != REASON_NAME_IN_USE) {
         return;
     }
     if (user_has_expired(namesake, user.created_ms)) {

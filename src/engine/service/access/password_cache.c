@@ -47,7 +47,7 @@ struct password_attempt password_attempt_of(const struct password_cache *cache,
     }
     struct password_attempt attempt;
     CHECK(HMAC(EVP_sha256(), cache->salt, sizeof cache->salt, input, bytes,
-               attempt.digest, NULL) != NULL);
+               attempt.digest, nullptr) != nullptr);
     OPENSSL_cleanse(input, bytes);
     return attempt;
 }

@@ -9,7 +9,7 @@ bool rights_suffice(const struct user *user,
                     const struct branches *branches,
                     struct missing_right *out_missing)
 {
-    if (user->account != NULL) {
+    if (user->account != nullptr) {
         return account_may_run(user->account, command, branches, out_missing);
     }
     return token_may_run(user, command, branches, out_missing);
@@ -19,7 +19,7 @@ bool rights_suffice(const struct user *user,
 
 static void explain_range(const struct missing_right *missing, struct error *out)
 {
-    struct cs_buffer range = {0};
+    struct cs_buffer range = {};
     audit_quote(&range, missing->key);
     if (range_is_endless((struct key_range){missing->key, missing->end})) {
         buffer_append(&range, " onwards", strlen(" onwards"));
@@ -38,12 +38,12 @@ static void explain_permission(uint32_t operation,
                                const struct missing_right *missing,
                                struct error *out)
 {
-    if (missing->role == NULL) {
+    if (missing->role == nullptr) {
         error_add(out, ", which %s needs. Use a user with the role root",
                   op_row_of(operation)->word);
         return;
     }
-    struct cs_buffer key = {0};
+    struct cs_buffer key = {};
     audit_quote(&key, missing->key);
     error_add(out,
               " on the %s %.*s. An administrator grants it with etcdctl role "
@@ -62,12 +62,12 @@ void rights_explain(const struct user *user,
     (void)error_set(out, "the user %.*s lacks the right %s", (int)user->name.bytes,
                     (const char *)user->name.data, missing->right);
     // A write to keys lacks a right without a key only if it breaks a lock (K20).
-    if (missing->role == NULL && (operation == OP_DELETE || operation == OP_TXN)) {
+    if (missing->role == nullptr && (operation == OP_DELETE || operation == OP_TXN)) {
         error_add(out, ", which breaking a lock needs. Send the lock's fencing token "
                        "instead, wait until it expires, or ask an administrator");
         return;
     }
-    if (user->account != NULL) {
+    if (user->account != nullptr) {
         explain_permission(operation, missing, out);
         return;
     }
@@ -76,7 +76,7 @@ void rights_explain(const struct user *user,
                   (int)user->name.bytes, (const char *)user->name.data);
         return;
     }
-    if (user->parent != NULL && !user_includes(user->parent, user)) {
+    if (user->parent != nullptr && !user_includes(user->parent, user)) {
         (void)error_set(
             out,
             "the user %.*s lacks the right %s for this request. Its parent has "
@@ -84,7 +84,7 @@ void rights_explain(const struct user *user,
             (int)user->name.bytes, (const char *)user->name.data, missing->right);
         return;
     }
-    if (missing->role == NULL) {
+    if (missing->role == nullptr) {
         error_add(out, ", which %s needs. Use a token that was created with --%s",
                   op_row_of(operation)->word, missing->right);
         return;
@@ -93,7 +93,7 @@ void rights_explain(const struct user *user,
         explain_range(missing, out);
         return;
     }
-    struct cs_buffer key = {0};
+    struct cs_buffer key = {};
     audit_quote(&key, missing->key);
     error_add(out,
               " on the %s %.*s. Stay within one of the prefixes that whoami shows, or "

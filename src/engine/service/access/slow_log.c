@@ -47,7 +47,7 @@ void slow_log_flush(struct slow_log *slow,
     }
     const struct usage_row *busiest = usage_find_most(usage, usage_by_work);
     const struct usage_period rates = usage_rates_of(busiest, now_ms);
-    struct cs_buffer line = {0};
+    struct cs_buffer line = {};
     text_append(&line, "event=slow_requests");
     audit_add_number(&line, "count", slow->count);
     audit_add_number(&line, "ms", slow->took_ms);
@@ -56,5 +56,5 @@ void slow_log_flush(struct slow_log *slow,
     text_append(&line, " busiest=");
     add_request(&line, " busiest_", busiest, &rates.costliest);
     audit_log_event(callbacks, &line);
-    *slow = (struct slow_log){0};
+    *slow = (struct slow_log){};
 }

@@ -116,7 +116,7 @@ void usage_flush(struct caller_usage *usage, uint64_t now_ms)
     for (uint32_t i = 0; i < usage->end; i++) {
         struct usage_row *row = &usage->rows[i];
         row->before = row->now;
-        row->now = (struct usage_period){0};
+        row->now = (struct usage_period){};
         row->since_ms = larger(row->since_ms, usage->period_ms);
         if (row->is_used) {
             row->is_used = row->before.requests + row->before.work > 0 ||
@@ -192,7 +192,7 @@ static struct cs_view key_of_txn(const struct branches *branches)
             return condition->key;
         }
     }
-    return total.operation_count > 0 ? branches->operations[0].key : view_of(NULL, 0);
+    return total.operation_count > 0 ? branches->operations[0].key : view_of(nullptr, 0);
 }
 
 /*
@@ -205,7 +205,7 @@ struct usage_sample usage_sample_of(const struct caller_usage *usage,
     struct usage_sample sample = {.work = work, .operation = (uint8_t)command->op.number};
     enum op_right right = op_row_of(command->op.number)->right;
     struct branches branches;
-    const char *reason = NULL;
+    const char *reason = nullptr;
     // Other operations have names there, or a token that was pasted by mistake.
     if (right == NEEDS_READ || right == NEEDS_WRITE) {
         sample.key_bytes = keep(sample.key, sizeof sample.key, command->op.key);

@@ -26,13 +26,13 @@ static struct backup_start *find_start(struct backups *backups, uint64_t connect
             return start;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static void forget_start(struct backups *backups, uint64_t connection)
 {
     struct backup_start *start = find_start(backups, connection);
-    if (start != NULL) {
+    if (start != nullptr) {
         start->until_ms = 0;
     }
 }
@@ -64,7 +64,7 @@ static void enqueue(struct backups *backups, struct waiter *waiter, bool is_loca
     if (waiter->slot != 0) {
         waiter_list_push(&backups->reading, waiter);
     } else if (backups->new.count >= LIMIT_BACKUPS) {
-        struct error why = {0};
+        struct error why = {};
         (void)error_set(
             &why,
             "%u backups are already waiting for a snapshot of %s. Retry shortly, or "
@@ -93,7 +93,7 @@ void backups_add(struct backups *backups,
     const struct backup_start *start = find_start(backups, request->connection);
     bool is_first = request->snapshot_slot == 0;
     bool is_repeated =
-        start != NULL && request->min_revision != 0 && start->is_local == is_local;
+        start != nullptr && request->min_revision != 0 && start->is_local == is_local;
     bool needs_barrier = is_first && !is_repeated && !is_local;
     if (needs_barrier) {
         forget_start(backups, request->connection);
@@ -103,7 +103,7 @@ void backups_add(struct backups *backups,
         return;
     }
     struct waiter *waiter = responder_await(backups->responder, from, request);
-    if (waiter == NULL) {
+    if (waiter == nullptr) {
         return;
     }
     if (needs_barrier) {
@@ -127,7 +127,7 @@ static enum cs_status find_refusal(const struct replica *replica, struct error *
     uint32_t member = replica_settings_of(replica)->core.member_index;
     if (storage.is_saving_paused) {
         (void)error_set(out, "%s could not create a snapshot: %s", name,
-                        storage.snapshot_error != NULL ? storage.snapshot_error : "");
+                        storage.snapshot_error != nullptr ? storage.snapshot_error : "");
         return CS_DISK_FULL;
     }
     if ((paxos_stuck_voters(replica_core(replica)) >> member & 1u) != 0) {
@@ -143,7 +143,7 @@ static enum cs_status find_refusal(const struct replica *replica, struct error *
 
 static void find_snapshot(struct backups *backups, struct waiter *waiter)
 {
-    struct error why = {0};
+    struct error why = {};
     waiter->slot =
         replica_find_snapshot(backups->replica, waiter->min_slot, waiter->min_revision);
     waiter->offset = 0;
@@ -165,13 +165,13 @@ static void find_snapshot(struct backups *backups, struct waiter *waiter)
 void backups_flush(struct backups *backups)
 {
     struct waiter *waiter = backups->new.first;
-    while (waiter != NULL) {
+    while (waiter != nullptr) {
         struct waiter *next = waiter->list_next;
         find_snapshot(backups, waiter);
         waiter = next;
     }
     waiter = backups->reading.first;
-    if (waiter != NULL && !backups->is_reading) {
+    if (waiter != nullptr && !backups->is_reading) {
         backups->is_reading = true;
         replica_read_snapshot(backups->replica, waiter->slot, waiter->offset, waiter->id);
     }
@@ -184,11 +184,11 @@ bool backups_take_part(struct backups *backups,
 {
     struct waiter *waiter = waiters_find(&backups->responder->waiters, request_id);
     backups->is_reading = false;
-    if (waiter == NULL) {
+    if (waiter == nullptr) {
         return false; // the request has timed out
     }
     if (part->data.bytes == 0) {
-        struct error why = {0};
+        struct error why = {};
         (void)error_set(
             &why,
             "%s cannot read offset %llu of the snapshot of slot %llu, which may have "

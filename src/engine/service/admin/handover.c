@@ -42,7 +42,7 @@ maybe_refuse_unfit(struct handovers *handovers, struct waiter *waiter, bool was_
         return;
     }
     const struct health_message *words = health_message_of(problem);
-    struct error message = {0};
+    struct error message = {};
     error_add(&message, "%s %s: it %s. %s. %s",
               replica_name(handovers->replica, waiter->target),
               was_asked ? "has not taken over" : "cannot become the leader", words->state,
@@ -57,7 +57,7 @@ maybe_refuse_unfit(struct handovers *handovers, struct waiter *waiter, bool was_
 static void
 maybe_finish(struct handovers *handovers, struct waiter *waiter, bool was_asked)
 {
-    struct error message = {0};
+    struct error message = {};
     const char *target = replica_name(handovers->replica, waiter->target);
     uint64_t silence_ms = silent_ms(handovers->replica, waiter->target);
     if (is_led_by(handovers->replica, waiter->target)) {
@@ -97,7 +97,7 @@ void handover_add(struct handovers *handovers,
                   const struct request *request)
 {
     struct waiter *waiter = responder_await(handovers->responder, from, request);
-    if (waiter == NULL) {
+    if (waiter == nullptr) {
         return;
     }
     waiter->state = WAITER_HANDOVER;
@@ -116,14 +116,14 @@ void handover_add(struct handovers *handovers,
 void handover_flush(struct handovers *handovers)
 {
     struct waiter *waiter = handovers->waiting.first;
-    while (waiter != NULL) {
+    while (waiter != nullptr) {
         struct waiter *next = waiter->list_next;
         maybe_finish(handovers, waiter, true);
         waiter = next;
     }
     // The latest request wins: two requests with different targets must not alternate.
     waiter = handovers->waiting.last;
-    if (waiter != NULL && replica_now_ms(handovers->replica) >= handovers->ask_at_ms) {
+    if (waiter != nullptr && replica_now_ms(handovers->replica) >= handovers->ask_at_ms) {
         handovers->ask_at_ms = replica_now_ms(handovers->replica) + REPLICA_ASK_AGAIN_MS;
         if (orders_may_send(handovers->responder, waiter)) {
             replica_hand_over(handovers->replica, waiter->target);

@@ -22,7 +22,7 @@ static bool is_name(struct cs_view name)
 
 static void finish_done(struct member_changes *changes, struct waiter *waiter)
 {
-    struct error text = {0};
+    struct error text = {};
     error_add(&text, "%s is %s", name_of(waiter),
               waiter->operation == OP_MEMBER_REMOVE    ? "no longer a member"
               : waiter->operation == OP_MEMBER_PROMOTE ? "a voter"
@@ -68,7 +68,7 @@ void member_changes_take_verdict(struct member_changes *changes,
                                  const struct paxos_change *change)
 {
     struct waiter *waiter = changes->waiting.first;
-    if (waiter == NULL || waiter->id != change->id) {
+    if (waiter == nullptr || waiter->id != change->id) {
         return;
     }
     changes->ask_at_ms = 0;
@@ -81,7 +81,7 @@ void member_changes_take_verdict(struct member_changes *changes,
     } else if (change->verdict == PAXOS_VERDICT_DONE) {
         finish_done(changes, waiter);
     } else {
-        struct error text = {0};
+        struct error text = {};
         add_refusal(changes->replica, waiter, change, &text);
         responder_finish_text(changes->responder, waiter, CS_CHANGE_REFUSED, text.text);
     }
@@ -90,7 +90,7 @@ void member_changes_take_verdict(struct member_changes *changes,
 void member_changes_note_removed(struct member_changes *changes)
 {
     struct waiter *next = changes->waiting.first;
-    while (next != NULL) {
+    while (next != nullptr) {
         struct waiter *waiter = next;
         next = waiter->list_next;
         if (waiter->operation == OP_MEMBER_REMOVE &&
@@ -106,8 +106,8 @@ static void end_hopeless(struct member_changes *changes)
 {
     enum cs_status obstacle = unavailability_status(
         unavailability_find(changes->replica, UNAVAILABILITY_HOPELESS));
-    struct waiter *waiter = NULL;
-    while (obstacle != CS_OK && (waiter = changes->waiting.first) != NULL) {
+    struct waiter *waiter = nullptr;
+    while (obstacle != CS_OK && (waiter = changes->waiting.first) != nullptr) {
         responder_finish_error(changes->responder, waiter,
                                waiter->state == WAITER_CHANGING ? CS_UNKNOWN : obstacle);
     }
@@ -121,7 +121,7 @@ void member_changes_add(struct member_changes *changes,
 {
     struct cs_view name = request->command.op.key;
     struct waiter *waiter = responder_await(changes->responder, from, request);
-    if (waiter == NULL) {
+    if (waiter == nullptr) {
         return;
     }
     waiter->state = WAITER_CHANGE_QUEUED;
@@ -168,11 +168,11 @@ static void ask(struct member_changes *changes, struct waiter *waiter)
 void member_changes_flush(struct member_changes *changes)
 {
     uint64_t now_ms = replica_now_ms(changes->replica);
-    if (changes->waiting.first == NULL) {
+    if (changes->waiting.first == nullptr) {
         return;
     }
     end_hopeless(changes);
-    if (changes->waiting.first != NULL && now_ms >= changes->ask_at_ms) {
+    if (changes->waiting.first != nullptr && now_ms >= changes->ask_at_ms) {
         changes->ask_at_ms = now_ms + REPLICA_ASK_AGAIN_MS;
         if (can_ask(changes->replica) &&
             orders_may_send(changes->responder, changes->waiting.first)) {
@@ -184,7 +184,7 @@ void member_changes_flush(struct member_changes *changes)
 uint64_t member_changes_next_ms(const struct member_changes *changes)
 {
     uint64_t now_ms = replica_now_ms(changes->replica);
-    if (changes->waiting.first == NULL) {
+    if (changes->waiting.first == nullptr) {
         return UINT64_MAX;
     }
     return changes->ask_at_ms > now_ms ? changes->ask_at_ms : now_ms;

@@ -27,11 +27,11 @@ merge(const struct replica *replica, struct top_query *query, struct cs_buffer *
         return;
     }
     struct json json = json_over(&query->reports);
-    json_open_object(&json, NULL);
+    json_open_object(&json, nullptr);
     json_open_array(&json, "unreached");
     MEMBER_SET_FOREACH(member, unreached)
     {
-        json_put_text(&json, NULL, replica_name(replica, member));
+        json_put_text(&json, nullptr, replica_name(replica, member));
     }
     json_close_array(&json);
     json_close_line(&json);
@@ -41,7 +41,7 @@ merge(const struct replica *replica, struct top_query *query, struct cs_buffer *
 /* Ends the wait for the peers. */
 void top_and_brake_finish(struct top_and_brake *queries, struct top_query *query)
 {
-    struct cs_buffer sum = {0};
+    struct cs_buffer sum = {};
     merge(queries->responder->replica, query, &sum);
     struct response response = response_of(CS_OK, view_of_buffer(&sum));
     const struct callers *callers = queries->responder->callers;
@@ -56,7 +56,7 @@ void top_and_brake_finish(struct top_and_brake *queries, struct top_query *query
     buffer_fini(&sum);
     buffer_fini(&query->reports);
     wait_index_remove(&queries->responder->index, &query->entry);
-    *query = (struct top_query){0};
+    *query = (struct top_query){};
 }
 
 static enum cs_status
@@ -104,7 +104,7 @@ void top_and_brake_add(struct top_and_brake *queries,
 {
     struct replica *replica = queries->responder->replica;
     const struct operation *op = &request->command.op;
-    struct error why = {0};
+    struct error why = {};
     enum cs_status status =
         op->number == OP_BRAKE ? set_brake(queries->brakes, op->value, &why) : CS_OK;
     if (status != CS_OK) {
@@ -123,7 +123,7 @@ void top_and_brake_add(struct top_and_brake *queries,
         .id = id,
         .from = *from,
         .operation = op->number,
-        .is_admin = !is_waiters || user == NULL || user->is_admin,
+        .is_admin = !is_waiters || user == nullptr || user->is_admin,
         .reached = 1u << replica_settings_of(replica)->core.member_index};
     struct wait_index *index = &queries->responder->index;
     uint64_t wait_ms =
@@ -131,7 +131,7 @@ void top_and_brake_add(struct top_and_brake *queries,
     wait_index_add(index, &query->entry, WAIT_TOP_QUERY, query,
                    (struct request_name){from->client, from->ticket});
     wait_index_schedule(index, &query->entry, replica_now_ms(replica) + wait_ms);
-    struct cs_buffer question = {0};
+    struct cs_buffer question = {};
     const struct cs_view subject = is_waiters ? op->key : op->value;
     text_append(&question, is_waiters ? WAITERS_TAG : "");
     buffer_append(&question, subject.data, subject.bytes);
@@ -163,7 +163,7 @@ static void answer(struct top_and_brake *queries, struct peer_note note)
         set_brake(queries->brakes, note.body, &ignored) != CS_OK) {
         return;
     }
-    struct cs_buffer report = {0};
+    struct cs_buffer report = {};
     write_report(queries, note.body, &report);
     note.is_answer = true;
     note.body = view_of_buffer(&report);

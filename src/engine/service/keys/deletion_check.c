@@ -19,12 +19,12 @@ void deletion_check_flush(struct deletion_check *check, struct pacer *pacer)
 {
     struct responder *responder = pacer->responder;
     const struct kv *kv = replica_state(responder->replica);
-    struct waiter *waiter = NULL;
+    struct waiter *waiter = nullptr;
     int64_t work = replica_turn_work(responder->replica);
-    while (work > 0 && (waiter = check->waiting.first) != NULL) {
+    while (work > 0 && (waiter = check->waiting.first) != nullptr) {
         const struct command command = write_item_command(waiter->item);
         if (waiter->id != check->measured_id) {
-            check->size = (struct deletion_size){0};
+            check->size = (struct deletion_size){};
             check->measured_id = waiter->id;
         }
         if (!deletion_size_continue(&check->size, kv, &command, &work)) {

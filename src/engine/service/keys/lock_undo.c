@@ -53,7 +53,7 @@ static struct undo_entry *find(struct lock_undo *undo, uint64_t id)
 {
     const struct undo_id *mark =
         RB_FIND(undo_index, &undo->entries, &(struct undo_id){.id = id});
-    return mark != NULL ? mark->entry : NULL;
+    return mark != nullptr ? mark->entry : nullptr;
 }
 
 static struct undo_entry *add(struct lock_undo *undo, const struct request *request)
@@ -133,11 +133,11 @@ void lock_undo_add_write(struct lock_undo *undo,
                          const struct request *request)
 {
     struct undo_entry *entry = find(undo, request->caller.undo_id);
-    if (entry == NULL && memory_room(MEMORY_CONNECTIONS) == 0) {
+    if (entry == nullptr && memory_room(MEMORY_CONNECTIONS) == 0) {
         responder_refuse(undo->responder, from, CS_OVERLOADED);
         return;
     }
-    entry = entry != NULL ? entry : add(undo, request);
+    entry = entry != nullptr ? entry : add(undo, request);
     track(undo, &entry->marked, write_path_add(undo->write_path, from, request));
 }
 
@@ -148,7 +148,7 @@ void lock_undo_decide(struct lock_undo *undo,
     struct awaiter awaiter = {client, request->ticket,
                               request->command.op.number != OP_CANCEL};
     struct undo_entry *entry = find(undo, request->caller.undo_id);
-    if (entry == NULL) {
+    if (entry == nullptr) {
         responder_notify(undo->responder, &awaiter, CS_OK);
         return;
     }
@@ -169,7 +169,7 @@ void lock_undo_note_applied(struct lock_undo *undo,
 {
     struct undo_id wanted = {.id = request_id};
     struct undo_id *write = RB_FIND(undo_index, &undo->writes, &wanted);
-    if (write == NULL) {
+    if (write == nullptr) {
         return;
     }
     struct undo_entry *entry = write->entry;
@@ -187,7 +187,8 @@ void lock_undo_note_applied(struct lock_undo *undo,
 
 static bool is_pending(const struct lock_undo *undo, const struct undo_id *write)
 {
-    return write->id != 0 && waiters_find(&undo->responder->waiters, write->id) != NULL;
+    return write->id != 0 &&
+           waiters_find(&undo->responder->waiters, write->id) != nullptr;
 }
 
 /*
@@ -197,7 +198,7 @@ static bool is_pending(const struct lock_undo *undo, const struct undo_id *write
 static bool is_superseded(const struct lock_undo *undo, const struct undo_entry *entry)
 {
     const struct kv *kv = replica_state(undo->replica);
-    struct kv_item item = {0};
+    struct kv_item item = {};
     (void)kv_get(kv, view_of(entry->key, entry->key_bytes), &item);
     return entry->lease == 0 && entry->marked.id == 0 &&
            (entry->revision == NO_REVISION || entry->revision <= kv_revision(kv)) &&
@@ -224,9 +225,10 @@ static void submit_removal(struct lock_undo *undo, struct undo_entry *entry)
 void lock_undo_flush(struct lock_undo *undo)
 {
     uint64_t now_ms = replica_now_ms(undo->replica);
-    struct undo_entry *entry = NULL;
-    for (uint32_t i = 0; i < TURN_STEPS && (entry = TAILQ_FIRST(&undo->queue)) != NULL &&
-                         entry->due_ms <= now_ms;
+    struct undo_entry *entry = nullptr;
+    for (uint32_t i = 0;
+         i < TURN_STEPS && (entry = TAILQ_FIRST(&undo->queue)) != nullptr &&
+         entry->due_ms <= now_ms;
          i++) {
         bool is_retry = entry->due_ms != 0;
         schedule(undo, entry, now_ms + UNDO_RETRY_MS);
@@ -250,7 +252,7 @@ uint64_t lock_undo_next_ms(const struct lock_undo *undo)
 {
     const struct undo_entry *first = TAILQ_FIRST(&undo->queue);
     uint64_t now_ms = replica_now_ms(undo->replica);
-    if (first == NULL) {
+    if (first == nullptr) {
         return UINT64_MAX;
     }
     return larger(first->due_ms, now_ms);

@@ -43,7 +43,7 @@ void pacer_add(struct pacer *pacer, struct waiter *waiter, const struct command 
         replica_submit(responder->replica, waiter->item);
         return;
     }
-    if (pacer->lanes.lists[waiter->lane].first == NULL) {
+    if (pacer->lanes.lists[waiter->lane].first == nullptr) {
         pacer->halvings[waiter->lane] = 0;
     }
     if (!pacer->lanes.has_waiters && has_room(responder) &&
@@ -62,10 +62,10 @@ void pacer_add(struct pacer *pacer, struct waiter *waiter, const struct command 
 void pacer_flush(struct pacer *pacer)
 {
     struct responder *responder = pacer->responder;
-    struct waiter *waiter = NULL;
+    struct waiter *waiter = nullptr;
     charges_review(&responder->charges, responder->replica);
     while (pacer->lanes.has_waiters && has_room(responder) &&
-           (waiter = responder_take_next(responder, &pacer->lanes)) != NULL) {
+           (waiter = responder_take_next(responder, &pacer->lanes)) != nullptr) {
         if (responder_has_lost(responder, waiter->client, waiter->descriptor)) {
             responder_finish_text(responder, waiter, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
         } else if (!responder_maybe_end_revoked(responder, waiter)) {

@@ -31,7 +31,7 @@ static void forget(struct queue_positions *positions, struct kept_position *kept
 static void forget_old(struct queue_positions *positions, uint64_t now_ms)
 {
     struct kept_position *kept = TAILQ_FIRST(&positions->kept);
-    while (kept != NULL &&
+    while (kept != nullptr &&
            (kept->until_ms <= now_ms || positions->writes.count > QUEUE_POSITIONS_MAX)) {
         struct kept_position *next = TAILQ_NEXT(kept, links);
         forget(positions, kept);
@@ -41,7 +41,7 @@ static void forget_old(struct queue_positions *positions, uint64_t now_ms)
 
 void queue_positions_init(struct queue_positions *positions)
 {
-    *positions = (struct queue_positions){0};
+    *positions = (struct queue_positions){};
     subscriptions_init(&positions->writes);
     TAILQ_INIT(&positions->kept);
 }
@@ -78,7 +78,7 @@ bool queue_positions_take(struct queue_positions *positions,
     uint64_t digest = digest_write(command);
     struct kept_position *kept =
         subscriptions_oldest(&positions->writes, view_of(&digest, sizeof digest), false);
-    if (kept == NULL) {
+    if (kept == nullptr) {
         return false;
     }
     *out_place = kept->place;

@@ -40,7 +40,7 @@ bool read_path_takes_txn(struct read_path *reads, const struct request *request)
 {
     const struct command *command = &request->command;
     struct branches branches;
-    const char *reason = NULL;
+    const char *reason = nullptr;
     return command->op.number == OP_TXN && command->once.bytes == 0 &&
            command->session == 0 && command->fence.bytes == 0 && request->wait_ms == 0 &&
            branches_unpack(command->branches, reads->storage, &branches, &reason) &&
@@ -177,7 +177,7 @@ static void end_scan(struct read_path *reads, struct waiter *waiter)
     page_scan_destroy(&waiter->scan);
     buffer_fini(&reads->memory.page);
     reads->memory.page = waiter->page;
-    waiter->page = (struct cs_buffer){0};
+    waiter->page = (struct cs_buffer){};
 }
 
 /* Runs one slice. True: the scan needs another, and the waiter is unchanged. */
@@ -228,7 +228,7 @@ static void begin_read(struct read_path *reads, struct waiter *waiter, bool has_
     }
     const struct page_query query = read_query(&waiter->read);
     waiter->page = reads->memory.page;
-    reads->memory.page = (struct cs_buffer){0};
+    reads->memory.page = (struct cs_buffer){};
     (void)buffer_extend(&waiter->page, RESPONSE_HEAD_BYTES);
     waiter->scan_revision = response.revision;
     waiter->scan = page_scan_new(replica_state(reads->replica), &query, response.revision,
@@ -248,9 +248,9 @@ static void continue_scans(struct read_path *reads)
     const int64_t spared_work = reads->work / 2;
     while (reads->work > spared_work) {
         struct waiter *waiter = reads->scanning.first;
-        if (reads->unplaced.first != NULL && has_scan_place(reads)) {
+        if (reads->unplaced.first != nullptr && has_scan_place(reads)) {
             begin_read(reads, reads->unplaced.first, true);
-        } else if (waiter == NULL) {
+        } else if (waiter == nullptr) {
             return;
         } else if (run_slice(reads, waiter)) {
             defer(reads, waiter, &reads->scanning);
@@ -267,7 +267,7 @@ void read_path_finish(struct read_path *reads, struct waiter *waiter)
         defer_to_lane(reads, waiter);
         return;
     }
-    begin_read(reads, waiter, reads->unplaced.first == NULL && has_scan_place(reads));
+    begin_read(reads, waiter, reads->unplaced.first == nullptr && has_scan_place(reads));
 }
 
 /*
@@ -307,7 +307,7 @@ void read_path_add(struct read_path *reads,
         return;
     }
     struct waiter *waiter = responder_await(reads->responder, from, request);
-    if (waiter == NULL) {
+    if (waiter == nullptr) {
         return;
     }
     waiter->read = read;
@@ -336,10 +336,10 @@ void read_path_confirm(struct read_path *reads, struct waiter *waiter)
 
 void read_path_serve_reached(struct read_path *reads)
 {
-    struct waiter *waiter = NULL;
+    struct waiter *waiter = nullptr;
     uint64_t revision = kv_revision(replica_state(reads->replica));
     while ((waiter = waiters_take_reached(&reads->responder->waiters, revision)) !=
-           NULL) {
+           nullptr) {
         read_path_serve(reads, waiter);
     }
 }
@@ -347,7 +347,7 @@ void read_path_serve_reached(struct read_path *reads)
 bool read_path_has_work(const struct read_path *reads)
 {
     return (reads->ready.has_waiters && reads->work <= 0) ||
-           reads->scanning.first != NULL || reads->unplaced.first != NULL;
+           reads->scanning.first != nullptr || reads->unplaced.first != nullptr;
 }
 
 void read_path_resume(struct read_path *reads)
@@ -357,9 +357,9 @@ void read_path_resume(struct read_path *reads)
         return;
     }
     continue_scans(reads);
-    struct waiter *waiter = NULL;
+    struct waiter *waiter = nullptr;
     while (reads->work > 0 &&
-           (waiter = responder_take_next(reads->responder, &reads->ready)) != NULL) {
+           (waiter = responder_take_next(reads->responder, &reads->ready)) != nullptr) {
         read_path_finish(reads, waiter);
     }
 }

@@ -36,11 +36,11 @@ static struct revision_pin *find_or_add(struct revision_pins *pins, uint64_t id)
         }
     }
     if (pins->count == REVISION_PINS_MAX) {
-        return NULL;
+        return nullptr;
     }
     pins->table =
         alloc_room(pins->table, pins->count, &pins->capacity, sizeof *pins->table);
-    pins->table[pins->count] = (struct revision_pin){0};
+    pins->table[pins->count] = (struct revision_pin){};
     return &pins->table[pins->count++];
 }
 
@@ -50,15 +50,15 @@ bool revision_pins_note(struct revision_pins *pins,
 {
     const uint32_t operation = request->command.op.number;
     struct revision_pin *kept = find_or_add(pins, request->caller.scan.id);
-    struct revision_pin unkept = {0};
-    struct revision_pin *pin = kept != NULL ? kept : &unkept;
+    struct revision_pin unkept = {};
+    struct revision_pin *pin = kept != nullptr ? kept : &unkept;
     pin->step = request->caller.scan;
     pin->until_ms = replica_now_ms(pins->replica) + PIN_IDLE_MS;
     if (operation == OP_READY) {
         responder_notify(pins->responder, &pin->awaiter, CS_NOT_FOUND);
         pin->awaiter = (struct awaiter){client, request->ticket, true};
     }
-    if (kept == NULL) {
+    if (kept == nullptr) {
         responder_notify(pins->responder, &pin->awaiter, CS_NOT_FOUND);
     } else if (operation == OP_CANCEL) {
         end(pins, pin);
@@ -69,8 +69,8 @@ bool revision_pins_note(struct revision_pins *pins,
 void revision_pins_note_undo(struct revision_pins *pins, uint64_t revision, bool has_more)
 {
     const uint64_t id = UINT64_MAX - revision; // the ids of ranges count up from 1
-    struct revision_pin *pin = revision > 0 ? find_or_add(pins, id) : NULL;
-    if (pin != NULL) {
+    struct revision_pin *pin = revision > 0 ? find_or_add(pins, id) : nullptr;
+    if (pin != nullptr) {
         pin->step = (struct scan_step){.id = id, .revision = revision};
         pin->until_ms = has_more ? replica_now_ms(pins->replica) + UNDO_PIN_IDLE_MS : 0;
     }

@@ -54,7 +54,7 @@ static struct cs_view hide_created(struct write_failure *failure,
 {
     struct branches branches;
     struct key_result result;
-    const char *reason = NULL;
+    const char *reason = nullptr;
     failure->results.bytes = 0;
     bool is_read =
         branches_unpack(command->branches, failure->storage, &branches, &reason);
@@ -105,8 +105,8 @@ static void explain_failure(struct write_path *writes,
     struct write_failure *failure = &writes->failure;
     const struct kv *kv = replica_state(writes->replica);
     const struct command command = write_item_command(waiter->item);
-    struct kv_obstacle obstacle = {0};
-    struct kv_item item = {0};
+    struct kv_obstacle obstacle = {};
+    struct kv_item item = {};
     response->result.created_revision = 0;
     // The default: the state has changed since, or the request came too late.
     (void)error_set(&failure->message, "the condition did not hold in time");
@@ -168,7 +168,7 @@ static bool join_queue(struct write_path *writes, struct waiter *waiter)
         return false;
     }
     struct queue *queue = queues_find(&polls->queues, obstacle.key, obstacle.is_prefix);
-    if (queue == NULL) {
+    if (queue == nullptr) {
         return false;
     }
     waiter->is_untried = true;
@@ -184,7 +184,7 @@ static bool may_add_user(struct responder *responder,
                          const struct requester *from,
                          const struct command *command)
 {
-    const char *text = NULL;
+    const char *text = nullptr;
     enum cs_status refusal = new_users_check(responder->callers, command, &text);
     if (refusal != CS_OK) {
         responder_refuse_text(responder, from, refusal, text);
@@ -269,7 +269,7 @@ uint64_t write_path_add(struct write_path *writes,
         return 0;
     }
     struct waiter *waiter = responder_await(writes->responder, from, request);
-    if (waiter == NULL) {
+    if (waiter == nullptr) {
         return 0;
     }
     waiter->state = WAITER_SUBMITTED;
@@ -361,7 +361,7 @@ static void complete_single(struct response *response)
         response->result.item_count = only.item_count;
         response->result.has_more_items = only.has_more_items;
     }
-    response->results = view_of(NULL, 0);
+    response->results = view_of(nullptr, 0);
 }
 
 /* True for the replay of an applied write whose stored response lacks values or items (J3). */
@@ -530,7 +530,7 @@ give_turn(struct write_path *writes, struct queue *queue, struct waiter *waiter)
         return;
     }
     queue->yield_until_ms = 0;
-    queue_move(queue, NULL);
+    queue_move(queue, nullptr);
     waiter->has_turn = true;
     waiter->key.bytes = 0;
     buffer_append(&waiter->key, queue->key, queue->key_bytes);
@@ -550,9 +550,9 @@ static uint64_t serve_queue(struct write_path *writes, struct queue *queue)
         return 0;
     }
     struct waiter *waiter = queue_first_ready(queue);
-    if (waiter == NULL) {
+    if (waiter == nullptr) {
         queue->yield_until_ms = 0;
-        queue_move(queue, NULL);
+        queue_move(queue, nullptr);
         return 0;
     }
     uint64_t work = write_item_bytes(waiter->item) / EVALUATED_BYTES;
@@ -575,7 +575,7 @@ static uint64_t serve_queue(struct write_path *writes, struct queue *queue)
 void write_path_refuse_returned(struct write_path *writes)
 {
     struct waiter *next = writes->cancelled.first;
-    while (next != NULL && replica_has_queued_writes(writes->replica)) {
+    while (next != nullptr && replica_has_queued_writes(writes->replica)) {
         struct waiter *waiter = next;
         next = waiter->list_next;
         if (!write_item_is_in_flight(waiter->item)) {
@@ -587,15 +587,15 @@ void write_path_refuse_returned(struct write_path *writes)
 void write_path_serve_queues(struct write_path *writes)
 {
     struct long_polls *polls = writes->polls;
-    struct queue *queue = NULL;
+    struct queue *queue = nullptr;
     // The list is sorted by time, to within YIELD_MS.
-    while ((queue = TAILQ_FIRST(&polls->yielding)) != NULL &&
+    while ((queue = TAILQ_FIRST(&polls->yielding)) != nullptr &&
            replica_now_ms(writes->replica) >= queue->yield_until_ms) {
         long_polls_wake_queue(polls, queue);
     }
     uint64_t end = kv_work(replica_state(writes->replica)) + WORK_OF_TURN;
     for (uint64_t work = 0; work + kv_work(replica_state(writes->replica)) < end &&
-                            (queue = TAILQ_FIRST(&polls->due)) != NULL;) {
+                            (queue = TAILQ_FIRST(&polls->due)) != nullptr;) {
         queue_move(queue, &polls->due); // round-robin
         work += STEP_WORK + serve_queue(writes, queue);
     }
@@ -641,7 +641,7 @@ void write_path_conclude(struct write_path *writes, struct waiter *waiter)
  */
 static bool keeps_order(const struct write_path *writes, const struct waiter *waiter)
 {
-    bool is_in_lane = waiter->list != NULL;
+    bool is_in_lane = waiter->list != nullptr;
     return !is_in_lane && replica_view(writes->replica)->leader_index != NO_MEMBER;
 }
 

@@ -35,7 +35,7 @@ const struct health_message *health_message_of(uint32_t problem)
 {
     CHECK(problem < sizeof WORDS / sizeof *WORDS);
     // The numbers have a gap, which a peer may send.
-    return &WORDS[WORDS[problem].state != NULL ? problem : PAXOS_PROBLEM_NONE];
+    return &WORDS[WORDS[problem].state != nullptr ? problem : PAXOS_PROBLEM_NONE];
 }
 
 /* ---- a removed member with server/rejoin (Z14) ---- */
@@ -134,7 +134,7 @@ static struct paxos_peer_status current_status(const struct replica *replica,
         paxos_peer_status_of(replica_core(replica), member);
     return replica_now_ms(replica) <= status.seen_ms + SEEN_MS
                ? status
-               : (struct paxos_peer_status){0};
+               : (struct paxos_peer_status){};
 }
 
 static enum kind find_kind_of_restored(const struct replica *replica,
@@ -510,8 +510,8 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
 static bool add_takeover(const struct replica *replica, struct error *out)
 {
     const char *text = replica_settings_of(replica)->takeover_advice;
-    error_add(out, "%s", text != NULL ? text : "");
-    return text != NULL && text[0] != '\0';
+    error_add(out, "%s", text != nullptr ? text : "");
+    return text != nullptr && text[0] != '\0';
 }
 
 bool advice_add(const struct replica *replica, struct error *out)
@@ -572,7 +572,7 @@ bool clones_add_refused(const struct replica *replica, struct error *out)
     MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
         const char *address = replica_refused_address(replica, member);
-        if (address != NULL) {
+        if (address != nullptr) {
             error_add(
                 out,
                 "%s is silent, and a process that may be its clone calls from %s. If the "

@@ -23,7 +23,7 @@ static void submit(struct registrar *registrar,
                    const struct entry_change *change)
 {
     uint64_t now_ms = replica_now_ms(registrar->replica);
-    struct cs_buffer value = {0};
+    struct cs_buffer value = {};
     entry_change_pack(&value, change);
     uint64_t digest = digest_64(value.data, value.bytes, 0);
     if (digest != last->digest || now_ms >= last->retry_ms) {
@@ -83,7 +83,7 @@ static struct member_entry make_own_entry(const struct registrar *registrar)
 static void find_listed(struct cs_view list, const char *name, struct cs_buffer *out)
 {
     size_t bytes = strlen(name);
-    struct cs_view item = {0};
+    struct cs_view item = {};
     while (entry_urls_take(&list, &item)) {
         if (view_begins_with(item, view_of_text(name)) && item.bytes > bytes &&
             item.data[bytes] == '=') {
@@ -97,7 +97,7 @@ static void find_listed(struct cs_view list, const char *name, struct cs_buffer 
 static void found(struct registrar *registrar)
 {
     const struct replica *replica = registrar->replica;
-    struct cs_buffer urls[PAXOS_MEMBERS_MAX] = {0};
+    struct cs_buffer urls[PAXOS_MEMBERS_MAX] = {};
     struct entry_change change = {.kind = ENTRY_FOUND,
                                   .count = 1,
                                   .entries = {make_own_entry(registrar)}};
@@ -126,13 +126,13 @@ static void write_own(struct registrar *registrar, const struct member_entry *st
     struct member_entry own = make_own_entry(registrar);
     if (table->count == 0) {
         found(registrar);
-    } else if (stored == NULL && membership != MEMBER_KIND_VOTER &&
+    } else if (stored == nullptr && membership != MEMBER_KIND_VOTER &&
                replica_settings_of(registrar->replica)->needs_entry) {
         // Its reservation was removed while the leader was admitting it.
         request_change(registrar, PAXOS_CHANGE_REMOVE, member);
-    } else if (stored == NULL) {
-        if (member_table_find_urls(table, own.peer_urls) != NULL) {
-            own.peer_urls = view_of(NULL, 0);
+    } else if (stored == nullptr) {
+        if (member_table_find_urls(table, own.peer_urls) != nullptr) {
+            own.peer_urls = view_of(nullptr, 0);
         }
         submit_one(registrar, &registrar->own, ENTRY_ENTER, own);
     } else if (stored->stage == ENTRY_STARTED ||
@@ -145,7 +145,7 @@ static void write_own(struct registrar *registrar, const struct member_entry *st
 
 bool registrar_is_awaited(const struct registrar *registrar)
 {
-    return registrar->settings->peer_urls != NULL && !registrar->is_entered;
+    return registrar->settings->peer_urls != nullptr && !registrar->is_entered;
 }
 
 /* An older state may hold the entry of an earlier member with this name. */
@@ -155,7 +155,7 @@ static void look_as_member(struct registrar *registrar)
     const struct member_entry *stored = member_table_find_name(
         table_of(registrar), view_of_text(replica_own_name(replica)));
     registrar->is_entered =
-        stored != NULL && stored->stage == ENTRY_STARTED &&
+        stored != nullptr && stored->stage == ENTRY_STARTED &&
         view_compare(stored->client_urls,
                      view_of_text(registrar->settings->client_urls)) == 0;
     if (!registrar->is_entered &&
@@ -199,7 +199,8 @@ static void promote_next(struct registrar *registrar)
         uint32_t member = (uint32_t)((registrar->change_count + i) % PAXOS_MEMBERS_MAX);
         if (mask_has(learners & replica_view(replica)->heard_mask, member) &&
             member_table_find_name(table_of(registrar),
-                                   view_of_text(replica_name(replica, member))) != NULL) {
+                                   view_of_text(replica_name(replica, member))) !=
+                nullptr) {
             request_change(registrar, PAXOS_CHANGE_PROMOTE, member);
             return;
         }

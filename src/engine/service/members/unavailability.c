@@ -68,7 +68,7 @@ static bool is_catching_up(const struct replica *replica)
 static bool is_stalled(const struct replica *replica)
 {
     return replica_view(replica)->length > replica_view(replica)->decided &&
-           replica_storage_of(replica).space_error == NULL &&
+           replica_storage_of(replica).space_error == nullptr &&
            replica_now_ms(replica) >= replica_liveness_of(replica)->progress_ms +
                                           paxos_stall_ms(replica_core(replica));
 }
@@ -90,10 +90,12 @@ static inline __attribute__((always_inline)) uint32_t find(const struct replica 
 {
     const struct paxos_view *view = replica_view(replica);
     uint32_t found = IF(OBSTACLE_STOPPING, replica_is_stopping(replica));
-    found |= IF(OBSTACLE_FULL_DISK, paxos_is_held_by_disk(replica_core(replica)) &&
-                                        replica_storage_of(replica).space_error != NULL);
-    found |= IF(OBSTACLE_STUCK_DISK, paxos_is_held_by_disk(replica_core(replica)) &&
-                                         replica_storage_of(replica).space_error == NULL);
+    found |=
+        IF(OBSTACLE_FULL_DISK, paxos_is_held_by_disk(replica_core(replica)) &&
+                                   replica_storage_of(replica).space_error != nullptr);
+    found |=
+        IF(OBSTACLE_STUCK_DISK, paxos_is_held_by_disk(replica_core(replica)) &&
+                                    replica_storage_of(replica).space_error == nullptr);
     found |= IF(OBSTACLE_CUT_OFF, replica_is_cut_off(replica));
     found |= IF(OBSTACLE_NO_QUORUM, replica_lacks_quorum(replica));
     found |=

@@ -32,12 +32,12 @@ static const struct confirmed_barrier *find_passed(const struct barrier *barrier
             return confirmed;
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 bool barrier_has_passed(const struct barrier *barrier, uint64_t id)
 {
-    return find_passed(barrier, id) != NULL;
+    return find_passed(barrier, id) != nullptr;
 }
 
 uint64_t barrier_last_passed(const struct barrier *barrier)
@@ -66,7 +66,7 @@ static uint32_t prefetch_keys(const struct barrier *barrier)
     struct cs_view keys[KV_PREFETCH_KEYS];
     uint32_t count = 0;
     for (const struct waiter *waiter = barrier->waiting.first;
-         waiter != NULL && count < KV_PREFETCH_KEYS; waiter = waiter->list_next) {
+         waiter != nullptr && count < KV_PREFETCH_KEYS; waiter = waiter->list_next) {
         keys[count++] = waiter->read.op.key;
         prefetch(&waiter->read, sizeof waiter->read);
     }
@@ -78,10 +78,10 @@ struct waiter *barrier_take_passed(struct barrier *barrier)
 {
     struct waiter *waiter = barrier->waiting.first;
     const struct confirmed_barrier *passed =
-        waiter != NULL ? find_passed(barrier, waiter->barrier_id) : NULL;
-    if (passed == NULL) {
+        waiter != nullptr ? find_passed(barrier, waiter->barrier_id) : nullptr;
+    if (passed == nullptr) {
         barrier->prefetched_count = 0;
-        return NULL;
+        return nullptr;
     }
     if (barrier->prefetched_count == 0) {
         barrier->prefetched_count = prefetch_keys(barrier);
@@ -94,7 +94,7 @@ struct waiter *barrier_take_passed(struct barrier *barrier)
 
 static void refuse_waiting(struct barrier *barrier)
 {
-    for (struct waiter *waiter = barrier->waiting.first; waiter != NULL;) {
+    for (struct waiter *waiter = barrier->waiting.first; waiter != nullptr;) {
         struct waiter *next = waiter->list_next;
         enum cs_status refusal = responder_refusal(barrier->responder, &waiter->identity);
         if (refusal != CS_OK) {
@@ -155,7 +155,7 @@ static void forget_passed(struct barrier *barrier)
 void barrier_flush(struct barrier *barrier)
 {
     const struct waiter *last = barrier->waiting.last;
-    bool has_new = last != NULL && last->barrier_id == next_id(barrier);
+    bool has_new = last != nullptr && last->barrier_id == next_id(barrier);
     forget_passed(barrier);
     if (replica_refusal(barrier->replica, QUORUM_PATIENCE_MS) != CS_OK) {
         refuse_waiting(barrier);

@@ -34,7 +34,7 @@ uint64_t cluster_id_of_member(const struct replica *replica, const char *name)
 {
     const struct member_entry *entry =
         member_table_find_name(table_of(replica), view_of_text(name));
-    return entry != NULL ? entry->id : cluster_member_id(view_of_text(name));
+    return entry != nullptr ? entry->id : cluster_member_id(view_of_text(name));
 }
 
 /* The accepted ballot is that of the last leader that this node followed. */
@@ -65,7 +65,7 @@ bool cluster_is_full(const struct replica *replica)
 /* A node reports its own full disk even while it serves, because that will not last (H8). */
 static bool reports_full(const struct replica *replica)
 {
-    return cluster_is_full(replica) || replica_storage_of(replica).space_error != NULL;
+    return cluster_is_full(replica) || replica_storage_of(replica).space_error != nullptr;
 }
 
 bool cluster_is_learner(const struct replica *replica)
@@ -102,8 +102,9 @@ static const struct member_entry *find_entry(const struct replica *replica,
         member_table_find_name(table_of(replica), view_of_text(info->name));
     const struct member_entry *placed =
         member_table_find_urls(table_of(replica), view_of_text(info->peer));
-    return named == NULL && placed != NULL && placed->stage == ENTRY_RESERVED ? placed
-                                                                              : named;
+    return named == nullptr && placed != nullptr && placed->stage == ENTRY_RESERVED
+               ? placed
+               : named;
 }
 
 static int compare_ids(const void *left, const void *right)
@@ -132,7 +133,7 @@ static void list_members(const struct replica *replica,
         if (visibility == SEES_ALL) {
             member->peer = view_of_text(replica_member_info(replica, member_index)->peer);
         }
-        if (entry != NULL) {
+        if (entry != nullptr) {
             take_entry(entry, member);
             member->is_learner = entry->is_learner || membership == MEMBER_KIND_REPLICA;
             shown |= 1u << (entry - table->entries);
@@ -162,7 +163,7 @@ void cluster_write_report(const struct replica *replica,
     struct cluster_report report = {.problems = find_problems(replica, serves_etcd)};
     list_members(replica, visibility, &report);
     const char *leader = replica_leader_name(replica);
-    report.leader = view_of_text(replica_hears_quorum(replica) ? leader : NULL);
+    report.leader = view_of_text(replica_hears_quorum(replica) ? leader : nullptr);
     if (visibility != SEES_NOTHING) {
         report.state_bytes_max = replica_state_limit(replica).bytes_max;
         report.is_full = reports_full(replica) || replica_lacks_room(replica);

@@ -49,7 +49,7 @@ void errors_add_no_quorum(const struct replica *replica, struct error *out)
                   replica_own_name(replica));
         return;
     }
-    struct error names = {0};
+    struct error names = {};
     uint32_t voters = replica_view(replica)->voters;
     uint32_t unreachable =
         advice_add_names(replica, voters & member_set_of_unheard(replica), &names);
@@ -158,7 +158,7 @@ bool errors_add_repair(const struct replica *replica, struct error *out)
 static void add_starting(const struct replica *replica, struct error *out)
 {
     const char *own = replica_own_name(replica);
-    struct error unreachable = {0};
+    struct error unreachable = {};
     uint32_t voters = replica_view(replica)->voters;
     if (errors_add_repair(replica, out)) {
         return;
@@ -206,14 +206,14 @@ static void add_timed_out(const struct replica *replica,
                           struct error *out)
 {
     const char *own = replica_own_name(replica);
-    uint32_t state = waiter != NULL ? waiter->state : WAITER_FREE;
+    uint32_t state = waiter != nullptr ? waiter->state : WAITER_FREE;
     if (state == WAITER_REVISION) {
         error_add(out,
                   "%s is at revision %llu; revision %llu did not arrive in time. Use "
                   "another node, increase the timeout, or omit the minimum revision",
                   own, (unsigned long long)kv_revision(replica_state(replica)),
                   (unsigned long long)waiter->min_revision);
-    } else if (state == WAITER_READY && waiter->scan != NULL) {
+    } else if (state == WAITER_READY && waiter->scan != nullptr) {
         error_add(
             out,
             "%s could not scan the keys of this read in time. Read a smaller range, "
@@ -234,7 +234,7 @@ static void add_timed_out(const struct replica *replica,
                   "%s could not begin this change of members in time: it was waiting for "
                   "an earlier one. Nothing was changed; retry",
                   own);
-    } else if (waiter != NULL && waiter->item == NULL) {
+    } else if (waiter != nullptr && waiter->item == nullptr) {
         error_add(out,
                   "the leader did not confirm this read to %s in time. Retry, or read "
                   "with consistency=local",
@@ -258,7 +258,7 @@ static void add_timed_out(const struct replica *replica,
 static void
 add_unknown(const struct replica *replica, const struct waiter *waiter, struct error *out)
 {
-    if (waiter != NULL && waiter->state == WAITER_HANDOVER) {
+    if (waiter != nullptr && waiter->state == WAITER_HANDOVER) {
         const char *target = replica_name(replica, waiter->target);
         error_add(out,
                   "%s did not become the leader in time, but may still do so. /-/members "
@@ -266,7 +266,7 @@ add_unknown(const struct replica *replica, const struct waiter *waiter, struct e
                   target, target);
         return;
     }
-    if (waiter != NULL && waiter->state == WAITER_CHANGING) {
+    if (waiter != nullptr && waiter->state == WAITER_CHANGING) {
         error_add(out,
                   "%s did not see this change of members complete, but it may still do "
                   "so. Repeat the request, or check /-/members",
@@ -286,18 +286,18 @@ static void add_disk_full(const struct replica *replica,
                           struct error *out)
 {
     const char *why = replica_storage_of(replica).space_error;
-    if (why == NULL && paxos_lacks_space(replica_core(replica))) {
+    if (why == nullptr && paxos_lacks_space(replica_core(replica))) {
         error_add(out, "the cluster rejects new values because every quorum has a full "
                        "disk; /-/status names the nodes");
-    } else if (waiter != NULL) {
+    } else if (waiter != nullptr) {
         error_add(out,
                   "the leader rejects new values because its log cannot grow; see its "
                   "/-/status for the reason");
     } else {
         error_add(out, "%s rejects new values: %s", replica_own_name(replica),
-                  why != NULL ? why : "");
+                  why != nullptr ? why : "");
     }
-    struct error absent = {0};
+    struct error absent = {};
     if (advice_add_names(replica, member_set_of_unheard(replica), &absent) > 0) {
         error_add(out,
                   ". Free space on that disk, or bring back %s. Once the log is full, "
@@ -388,7 +388,7 @@ static void add_no_leader(const struct replica *replica, struct error *out)
     uint32_t leader =
         is_cut_off ? replica_liveness_of(replica)->missed_leader : view->leader_index;
     if (paxos_is_held_by_disk(replica_core(replica))) {
-        bool is_full = replica_storage_of(replica).space_error != NULL;
+        bool is_full = replica_storage_of(replica).space_error != nullptr;
         error_add(out,
                   "%s cannot follow the leader because its disk is %s. Nothing was "
                   "applied; use another node, and %s that disk. Local reads "

@@ -74,7 +74,7 @@ static void wake_first(struct long_polls *polls, const struct subscription_list 
 
 void long_polls_wake_queue(struct long_polls *polls, struct queue *queue)
 {
-    if (queue != NULL && queue->list != &polls->due) {
+    if (queue != nullptr && queue->list != &polls->due) {
         queue_move(queue, &polls->due);
     }
 }
@@ -115,8 +115,8 @@ static void plan_yield(const struct long_polls *polls, struct queue *queue)
 void long_polls_note_change(struct long_polls *polls, struct cs_view key)
 {
     uint32_t length = SUBSCRIPTION_KEY;
-    const struct subscription_list *list = NULL;
-    while ((list = subscriptions_find(&polls->queues.keys, key, &length)) != NULL) {
+    const struct subscription_list *list = nullptr;
+    while ((list = subscriptions_find(&polls->queues.keys, key, &length)) != nullptr) {
         struct queue *queue = TAILQ_FIRST(list)->owner;
         plan_yield(polls, queue);
         queue->changed_ms = replica_now_ms(polls->replica);
@@ -125,9 +125,9 @@ void long_polls_note_change(struct long_polls *polls, struct cs_view key)
     }
     length = SUBSCRIPTION_KEY;
     while (polls->reads.count > 0 &&
-           (list = subscriptions_find(&polls->reads, key, &length)) != NULL) {
+           (list = subscriptions_find(&polls->reads, key, &length)) != nullptr) {
         for (bool is_last = false; !is_last;) {
-            is_last = TAILQ_NEXT(TAILQ_FIRST(list), links) == NULL;
+            is_last = TAILQ_NEXT(TAILQ_FIRST(list), links) == nullptr;
             wake_first(polls, list);
         }
     }
@@ -146,14 +146,14 @@ static struct cs_view own_key_of(uint64_t user, struct cs_view key, struct own_k
 
 void long_polls_note_applied(struct long_polls *polls, const struct command *command)
 {
-    const struct subscription_list *copies = NULL;
+    const struct subscription_list *copies = nullptr;
     if (polls->idempotency_keys.count == 0 ||
         !kv_has_stored_response(replica_state(polls->replica), command)) {
         return;
     }
     struct own_key storage;
     struct cs_view key = own_key_of(command->user, command->once, &storage);
-    while ((copies = subscriptions_of(&polls->idempotency_keys, key, false)) != NULL) {
+    while ((copies = subscriptions_of(&polls->idempotency_keys, key, false)) != nullptr) {
         wake_first(polls, copies);
     }
 }
@@ -193,10 +193,10 @@ void long_polls_hold_write(struct long_polls *polls,
 uint64_t long_polls_next_ms(const struct long_polls *polls)
 {
     const struct queue *first = TAILQ_FIRST(&polls->yielding);
-    if (polls->woken.first != NULL || !TAILQ_EMPTY(&polls->due)) {
+    if (polls->woken.first != nullptr || !TAILQ_EMPTY(&polls->due)) {
         return replica_now_ms(polls->replica);
     }
-    return first == NULL ? UINT64_MAX : first->yield_until_ms;
+    return first == nullptr ? UINT64_MAX : first->yield_until_ms;
 }
 
 void long_polls_end(struct long_polls *polls, struct waiter *waiter)

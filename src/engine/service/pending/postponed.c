@@ -73,7 +73,7 @@ static struct limit_claim claim_of(const struct postponed *postponed,
                                    const struct caller *caller)
 {
     struct identity identity;
-    struct cs_view password = {0};
+    struct cs_view password = {};
     struct limit_claim claim = {
         RESOURCE_POSTPONED,
         callers_identify(callers_find(postponed->callers, caller, &identity), caller),
@@ -102,7 +102,7 @@ struct postponed_request *postponed_add(struct postponed *postponed,
     const size_t place_bytes = limits->bytes / limits->count + 1;
     if (!limit_allows(&claim)) { // a flood must not cost a copy of each request
         (void)limit_count_refusal(claim.resource);
-        return NULL;
+        return nullptr;
     }
     struct postponed_request *copy = copy_request(request);
     claim.amount = 1 + copy->bytes / place_bytes;
@@ -111,7 +111,7 @@ struct postponed_request *postponed_add(struct postponed *postponed,
         !limit_take(&claim, &copy->share)) {
         (void)limit_count_refusal(claim.resource);
         free(copy);
-        return NULL;
+        return nullptr;
     }
     uint64_t wait_ms = request->timeout_ms;
     wait_ms = wait_ms < limits->wait_ms ? wait_ms : limits->wait_ms;
@@ -146,9 +146,9 @@ void postponed_remove(struct postponed *postponed, struct postponed_request *cop
 struct postponed_request *postponed_next(const struct postponed *postponed,
                                          const struct postponed_request *copy)
 {
-    struct postponed_request *next = copy != NULL ? TAILQ_NEXT(copy, links) : NULL;
-    uint32_t reason = copy != NULL ? copy->reason + 1 : 0;
-    for (; next == NULL && reason < POSTPONED_REASONS; reason++) {
+    struct postponed_request *next = copy != nullptr ? TAILQ_NEXT(copy, links) : nullptr;
+    uint32_t reason = copy != nullptr ? copy->reason + 1 : 0;
+    for (; next == nullptr && reason < POSTPONED_REASONS; reason++) {
         next = TAILQ_FIRST(&postponed->lists[reason].requests);
     }
     return next;

@@ -73,12 +73,12 @@ static struct blocked_groups *blocked_of(const struct group *group)
 static void attach(struct group *group)
 {
     const struct waiter *first = RB_MIN(group_writes, &group->writes);
-    CHECK(first != NULL);
+    CHECK(first != nullptr);
     group->place = first->place;
     const struct group *duplicate =
         group->is_ready ? RB_INSERT(ready_groups, &group->queue->ready, group)
                         : RB_INSERT(blocked_groups, blocked_of(group), group);
-    CHECK(duplicate == NULL);
+    CHECK(duplicate == nullptr);
 }
 
 static void detach(struct group *group)
@@ -119,7 +119,7 @@ static struct queue *make_queue(struct queues *queues, struct cs_view key, bool 
 static struct group *make_group(struct queues *queues, const struct kv_obstacle *obstacle)
 {
     struct queue *queue = queues_find(queues, obstacle->key, obstacle->is_prefix);
-    if (queue == NULL) {
+    if (queue == nullptr) {
         queue = make_queue(queues, obstacle->key, obstacle->is_prefix);
     }
     struct group *group = alloc_zeroed(1, sizeof *group + obstacle->text.bytes);
@@ -146,17 +146,17 @@ struct queue *queues_add(struct queues *queues,
 {
     struct group *group = subscriptions_oldest(
         &queues->groups, view_of(&obstacle->digest, sizeof obstacle->digest), false);
-    if (group == NULL) {
+    if (group == nullptr) {
         group = make_group(queues, obstacle);
     } else {
         detach(group);
     }
-    CHECK(waiter->group == NULL);
+    CHECK(waiter->group == nullptr);
     waiter->group = group;
     TAILQ_INSERT_TAIL(&group->queue->writes, waiter, in_queue);
     group->queue->write_count++;
     const struct waiter *duplicate = RB_INSERT(group_writes, &group->writes, waiter);
-    CHECK(duplicate == NULL);
+    CHECK(duplicate == nullptr);
     attach(group);
     return group->queue;
 }
@@ -164,7 +164,7 @@ struct queue *queues_add(struct queues *queues,
 void queues_remove(struct queues *queues, struct waiter *waiter)
 {
     struct group *group = waiter->group;
-    if (group == NULL) {
+    if (group == nullptr) {
         return;
     }
     struct queue *queue = group->queue;
@@ -172,7 +172,7 @@ void queues_remove(struct queues *queues, struct waiter *waiter)
     (void)RB_REMOVE(group_writes, &group->writes, waiter);
     TAILQ_REMOVE(&queue->writes, waiter, in_queue);
     queue->write_count--;
-    waiter->group = NULL;
+    waiter->group = nullptr;
     if (!RB_EMPTY(&group->writes)) {
         attach(group);
         return;
@@ -180,7 +180,7 @@ void queues_remove(struct queues *queues, struct waiter *waiter)
     subscriptions_remove(&queues->groups, &group->name);
     free(group);
     if (queue->write_count == 0) {
-        queue_move(queue, NULL);
+        queue_move(queue, nullptr);
         subscriptions_remove(&queues->keys, &queue->subscription);
         free(queue);
     }
@@ -190,11 +190,11 @@ void queues_remove(struct queues *queues, struct waiter *waiter)
 
 void queue_move(struct queue *queue, struct queue_list *list)
 {
-    if (queue->list != NULL) {
+    if (queue->list != nullptr) {
         TAILQ_REMOVE(queue->list, queue, links);
     }
     queue->list = list;
-    if (list != NULL) {
+    if (list != nullptr) {
         TAILQ_INSERT_TAIL(list, queue, links);
     }
 }
@@ -223,13 +223,13 @@ static struct group *find_satisfied(const struct blocked_groups *blocked,
                                     const struct kv *kv)
 {
     struct group *group = RB_ROOT(blocked);
-    while (group != NULL && !kv_holds(kv, &group->condition)) {
+    while (group != nullptr && !kv_holds(kv, &group->condition)) {
         struct condition exceeded = group->condition;
         exceeded.relation = RELATION_GREATER;
         struct group *left = RB_LEFT(group, by_operand);
         uint32_t relation = group->condition.relation;
         bool needs_larger = relation == RELATION_LESS ||
-                            (relation == RELATION_UNEQUAL && left == NULL) ||
+                            (relation == RELATION_UNEQUAL && left == nullptr) ||
                             (relation == RELATION_EQUAL && kv_holds(kv, &exceeded));
         group = needs_larger ? RB_RIGHT(group, by_operand) : left;
     }
@@ -246,7 +246,7 @@ bool queue_unblock(struct queue *queue, const struct kv *kv)
     for (uint32_t what = 0; queue->is_changed && what < CONDITION_WHATS; what++) {
         for (uint32_t relation = 0; relation < RELATIONS; relation++) {
             struct group *group = find_satisfied(&queue->blocked[what][relation], kv);
-            if (group != NULL) {
+            if (group != nullptr) {
                 set_ready(group, true);
                 return true;
             }
@@ -259,7 +259,7 @@ bool queue_unblock(struct queue *queue, const struct kv *kv)
 struct waiter *queue_first_ready(struct queue *queue)
 {
     struct group *group = RB_MIN(ready_groups, &queue->ready);
-    return group == NULL ? NULL : RB_MIN(group_writes, &group->writes);
+    return group == nullptr ? nullptr : RB_MIN(group_writes, &group->writes);
 }
 
 bool queue_block(struct waiter *waiter, const struct kv_obstacle *obstacle)

@@ -19,7 +19,7 @@ static void deliver(struct responder *responder,
     if (identity->is_node) {
         return;
     }
-    if (audit_entry != NULL) {
+    if (audit_entry != nullptr) {
         audit_finish(responder->audit, audit_entry, response);
     }
     usage_add_response(usage_row_of(&responder->usage, identity), response);
@@ -87,7 +87,7 @@ static void forget(struct responder *responder, struct waiter *waiter)
     if (waiter->operation == OP_TXN && waiter->charge > 0) {
         charges_keep(&responder->charges, waiter, responder->waiters.last_id);
     }
-    if (waiter->item != NULL) {
+    if (waiter->item != nullptr) {
         replica_end_write(responder->replica, &waiter->item);
     }
     waiter_list_remove(waiter);
@@ -103,7 +103,7 @@ static void forget(struct responder *responder, struct waiter *waiter)
 /* Rebuilds the command for a new check of rights or a sample, as a waiter keeps no request. */
 static struct command command_of(const struct waiter *waiter)
 {
-    if (waiter->item != NULL) {
+    if (waiter->item != nullptr) {
         return write_item_command(waiter->item);
     }
     if (waiter->operation == OP_TXN || op_row_of(waiter->operation)->kind == OP_IS_READ) {
@@ -182,8 +182,9 @@ bool responder_maybe_end_revoked(struct responder *responder, struct waiter *wai
         return callers_must_check_again(responder->callers, &waiter->identity) &&
                maybe_end_restricted(responder, waiter);
     }
-    struct response response = response_of(
-        CS_UNAUTHORIZED, view_of_text(waiter->item != NULL ? OF_WRITE : CALLER_REVOKED));
+    struct response response =
+        response_of(CS_UNAUTHORIZED,
+                    view_of_text(waiter->item != nullptr ? OF_WRITE : CALLER_REVOKED));
     response.is_retryable = true;
     responder->callers->denials[DENIAL_REVOKED]++;
     finish(responder, waiter, &response);
@@ -194,7 +195,7 @@ void responder_finish(struct responder *responder,
                       struct waiter *waiter,
                       struct response *response)
 {
-    bool is_change = waiter->item != NULL || waiter_has_ordered(waiter);
+    bool is_change = waiter->item != nullptr || waiter_has_ordered(waiter);
     bool is_outcome =
         is_change && status_applied(response->result.status) != CS_APPLIED_NO;
     if (is_outcome || !responder_maybe_end_revoked(responder, waiter)) {
@@ -251,7 +252,7 @@ void responder_refuse(struct responder *responder,
     if (status == CS_OVERLOADED) {
         set_overloaded(responder, from, &why);
     } else {
-        errors_set_status(responder->replica, status, NULL, &why);
+        errors_set_status(responder->replica, status, nullptr, &why);
     }
     responder_refuse_text(responder, from, for_client(responder->replica, status),
                           why.text);
@@ -309,18 +310,18 @@ struct waiter *responder_await(struct responder *responder,
     struct replica *replica = responder->replica;
     if (responder_is_closed(responder, from)) {
         responder_refuse(responder, from, CS_STOPPING);
-        return NULL;
+        return nullptr;
     }
     struct waiter *waiter =
         waiters_add(&responder->waiters, from->client, request, replica_now_ms(replica));
-    if (waiter == NULL) {
+    if (waiter == nullptr) {
         responder_refuse(responder, from, CS_OVERLOADED);
-        return NULL;
+        return nullptr;
     }
     waiter->identity = from->identity;
     waiter->slow_ms = replica_now_ms(replica) + request->wait_ms + SLOW_REQUEST_MS;
     waiter->audit_entry = from->audit_entry;
-    if (waiter->audit_entry != NULL) {
+    if (waiter->audit_entry != nullptr) {
         waiter->held_bytes += (uint32_t)waiter->audit_entry->bytes;
         responder->waiters.held_bytes += waiter->audit_entry->bytes;
     }
@@ -333,7 +334,7 @@ struct waiter *responder_await(struct responder *responder,
     const bool is_admitted =
         (request->wait_ms <= 1 || admit_long_poll(responder, waiter, &request->caller)) &&
         admit_for_team(responder, waiter);
-    return is_admitted ? waiter : NULL;
+    return is_admitted ? waiter : nullptr;
 }
 
 void responder_finish_text(struct responder *responder,
@@ -353,8 +354,8 @@ void responder_finish_error(struct responder *responder,
     struct error why;
     errors_set_status(responder->replica, status, waiter, &why);
     responder->failed_write_count +=
-        waiter->item != NULL && (status == CS_UNKNOWN || status == CS_TIMED_OUT ||
-                                 status == CS_NO_LEADER || status == CS_NO_QUORUM);
+        waiter->item != nullptr && (status == CS_UNKNOWN || status == CS_TIMED_OUT ||
+                                    status == CS_NO_LEADER || status == CS_NO_QUORUM);
     responder_finish_text(responder, waiter, for_client(responder->replica, status),
                           why.text);
 }
@@ -363,8 +364,8 @@ void responder_finish_error(struct responder *responder,
 bool responder_has_lost(const struct responder *responder, uint64_t client, int socket)
 {
     const struct service_callbacks *front = &responder->callbacks;
-    return (front->has_left != NULL && front->has_left(front->context, client)) ||
-           (front->has_hung_up != NULL && front->has_hung_up(socket));
+    return (front->has_left != nullptr && front->has_left(front->context, client)) ||
+           (front->has_hung_up != nullptr && front->has_hung_up(socket));
 }
 
 bool responder_awaits_leader(const struct responder *responder,
@@ -388,7 +389,7 @@ enum cs_status responder_refusal(const struct responder *responder,
 static enum cs_status status_at_deadline(const struct replica *replica,
                                          const struct waiter *waiter)
 {
-    if (waiter->item != NULL && write_item_is_in_flight(waiter->item)) {
+    if (waiter->item != nullptr && write_item_is_in_flight(waiter->item)) {
         return CS_UNKNOWN;
     }
     if (waiter->state == WAITER_CHANGING) {
@@ -418,10 +419,10 @@ void responder_finish_late(struct responder *responder, struct waiter *waiter)
 
 void responder_finish_all(struct responder *responder)
 {
-    struct waiter *waiter = NULL;
-    while ((waiter = waiters_first_due(&responder->waiters, UINT64_MAX)) != NULL) {
+    struct waiter *waiter = nullptr;
+    while ((waiter = waiters_first_due(&responder->waiters, UINT64_MAX)) != nullptr) {
         bool is_open = waiter_has_ordered(waiter) ||
-                       (waiter->item != NULL && write_item_is_in_flight(waiter->item));
+                       (waiter->item != nullptr && write_item_is_in_flight(waiter->item));
         responder_finish_error(responder, waiter, is_open ? CS_UNKNOWN : CS_STOPPING);
     }
 }
@@ -446,7 +447,7 @@ bool responder_must_wait(const struct responder *responder,
     const struct service_callbacks *callbacks = &responder->callbacks;
     return (operation == OP_LIST || operation == OP_TXN || operation == OP_UNDO ||
             operation == OP_GET) &&
-           callbacks->is_congested != NULL &&
+           callbacks->is_congested != nullptr &&
            callbacks->is_congested(callbacks->context, client) &&
            (operation != OP_GET || has_large_value(responder->replica, key));
 }
@@ -475,14 +476,14 @@ struct waiter *responder_take_next(const struct responder *responder,
     bool has_waiters = false;
     for (uint32_t i = 0; lanes->has_waiters && i < WAITER_LANES; i++) {
         struct waiter *waiter = lanes->lists[lanes->next++ % WAITER_LANES].first;
-        if (waiter != NULL &&
+        if (waiter != nullptr &&
             !responder_must_wait(responder, waiter->client, waiter->operation,
                                  waiter->read.op.key)) {
             waiter_list_remove(waiter);
             return waiter;
         }
-        has_waiters = has_waiters || waiter != NULL;
+        has_waiters = has_waiters || waiter != nullptr;
     }
     lanes->has_waiters = has_waiters;
-    return NULL;
+    return nullptr;
 }

@@ -41,7 +41,8 @@ static inline struct requester requester_of(const struct service_settings *setti
                                             const struct request *request)
 {
     uint8_t visibility = settings->security == SERVICE_SECURE ? SEES_NOTHING : SEES_ALL;
-    return (struct requester){client, request->ticket, {.visibility = visibility}, NULL};
+    return (
+        struct requester){client, request->ticket, {.visibility = visibility}, nullptr};
 }
 
 struct responder {

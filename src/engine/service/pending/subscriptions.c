@@ -40,7 +40,7 @@ void subscriptions_fini(struct subscriptions *subscriptions)
     CHECK(subscriptions->count == 0);
     free(subscriptions->buckets);
     free(subscriptions->prefixes);
-    *subscriptions = (struct subscriptions){0};
+    *subscriptions = (struct subscriptions){};
 }
 
 /* A key and the equal prefix get different buckets, so a tree compares only their bytes. */
@@ -69,8 +69,8 @@ void subscriptions_add(struct subscriptions *subscriptions,
 {
     const uint16_t bucket = bucket_of(key, is_prefix);
     struct topic *topic = topic_tree_find(&subscriptions->buckets[bucket], key);
-    CHECK(subscription->topic == NULL);
-    if (topic == NULL) {
+    CHECK(subscription->topic == nullptr);
+    if (topic == nullptr) {
         topic = alloc_bytes(sizeof *topic + key.bytes);
         *topic = (struct topic){.key_bytes = (uint32_t)key.bytes,
                                 .bucket = bucket,
@@ -91,11 +91,11 @@ void subscriptions_remove(struct subscriptions *subscriptions,
                           struct subscription *subscription)
 {
     struct topic *topic = subscription->topic;
-    if (topic == NULL) {
+    if (topic == nullptr) {
         return;
     }
     TAILQ_REMOVE(&topic->list, subscription, links);
-    subscription->topic = NULL;
+    subscription->topic = nullptr;
     subscriptions->count--;
     if (TAILQ_EMPTY(&topic->list)) {
         if (topic->is_prefix) {
@@ -122,7 +122,7 @@ struct subscription_list *subscriptions_of(const struct subscriptions *subscript
 {
     struct topic *topic =
         topic_tree_find(&subscriptions->buckets[bucket_of(key, is_prefix)], key);
-    return topic == NULL ? NULL : &topic->list;
+    return topic == nullptr ? nullptr : &topic->list;
 }
 
 void *subscriptions_oldest(const struct subscriptions *subscriptions,
@@ -131,7 +131,7 @@ void *subscriptions_oldest(const struct subscriptions *subscriptions,
 {
     const struct subscription_list *list =
         subscriptions_of(subscriptions, key, is_prefix);
-    return list != NULL ? TAILQ_LAST(list, subscription_list)->owner : NULL;
+    return list != nullptr ? TAILQ_LAST(list, subscription_list)->owner : nullptr;
 }
 
 struct subscription_list *subscriptions_find(const struct subscriptions *subscriptions,
@@ -148,9 +148,9 @@ struct subscription_list *subscriptions_find(const struct subscriptions *subscri
         }
         struct subscription_list *list =
             subscriptions_of(subscriptions, view_of(key.data, bytes), is_prefix);
-        if (list != NULL) {
+        if (list != nullptr) {
             return list;
         }
     }
-    return NULL;
+    return nullptr;
 }

@@ -34,13 +34,14 @@ struct wait_entry *wait_index_find(struct wait_index *index, struct request_name
 {
     const struct subscription_list *list =
         subscriptions_of(&index->names, view_of(&name, sizeof name), false);
-    return list != NULL ? (struct wait_entry *)TAILQ_LAST(list, subscription_list) : NULL;
+    return list != nullptr ? (struct wait_entry *)TAILQ_LAST(list, subscription_list)
+                           : nullptr;
 }
 
 struct wait_entry *wait_index_next(const struct wait_index *index, struct wait_entry *at)
 {
-    uint8_t *node = (uint8_t *)number_tree_next(index->deadlines,
-                                                at != NULL ? &at->deadline_ms : NULL);
-    return node != NULL ? (void *)(node - offsetof(struct wait_entry, deadline_ms))
-                        : NULL;
+    uint8_t *node = (uint8_t *)number_tree_next(
+        index->deadlines, at != nullptr ? &at->deadline_ms : nullptr);
+    return node != nullptr ? (void *)(node - offsetof(struct wait_entry, deadline_ms))
+                           : nullptr;
 }

@@ -61,13 +61,13 @@ void waiters_fini(struct waiters *waiters)
     free(waiters->revision_nodes);
     free(waiters->chains);
     free(waiters->memory);
-    *waiters = (struct waiters){0};
+    *waiters = (struct waiters){};
 }
 
 static struct waiter *take_free(struct waiters *waiters)
 {
     struct waiter *waiter = waiters->free_first;
-    if (waiter != NULL) {
+    if (waiter != nullptr) {
         waiters->free_first = waiter->next;
         prefetch(waiter->next, offsetof(struct waiter, key));
         return waiter;
@@ -82,7 +82,7 @@ static void add_deadline(struct waiters *waiters, struct waiter *waiter, uint64_
     waiter->deadline_ms = at_ms;
     // One long wait at the end of the list would send all later requests to the tree.
     waiter->is_in_order =
-        waiter->state != WAITER_HELD && (last == NULL || last->deadline_ms <= at_ms);
+        waiter->state != WAITER_HELD && (last == nullptr || last->deadline_ms <= at_ms);
     if (waiter->is_in_order) {
         TAILQ_INSERT_TAIL(&waiters->in_order, waiter, by_deadline);
     } else {
@@ -123,7 +123,7 @@ struct waiter *waiters_add(struct waiters *waiters,
         waiters->held_bytes + held_bytes > waiters->held_bytes_max ||
         !memory_allows_request(&waiters->counted_bytes, total_bytes(waiters),
                                held_bytes)) {
-        return NULL;
+        return nullptr;
     }
     uint64_t timeout_ms = request->timeout_ms;
     timeout_ms = timeout_ms < TIMEOUT_MAX_MS ? timeout_ms : TIMEOUT_MAX_MS;
@@ -184,7 +184,7 @@ void waiters_set_deadline(struct waiters *waiters, struct waiter *waiter, uint64
 struct waiter *waiters_find(const struct waiters *waiters, uint64_t id)
 {
     struct waiter *waiter = *chain_of(waiters, id);
-    while (waiter != NULL && waiter->id != id) {
+    while (waiter != nullptr && waiter->id != id) {
         waiter = waiter->next;
     }
     return waiter;
@@ -208,21 +208,21 @@ static void clear_rest(struct waiters *waiters, struct waiter *waiter)
 
 void waiters_remove(struct waiters *waiters, struct waiter *waiter)
 {
-    CHECK(waiter->item == NULL);
-    CHECK(waiter->list == NULL);
+    CHECK(waiter->item == nullptr);
+    CHECK(waiter->list == nullptr);
     remove_deadline(waiters, waiter);
     struct waiter **at = chain_of(waiters, waiter->id);
     while (*at != waiter) {
-        CHECK(*at != NULL);
+        CHECK(*at != nullptr);
         at = &(*at)->next;
     }
     *at = waiter->next;
     if (!waiter->is_plain_write) {
         clear_rest(waiters, waiter);
     }
-    if (waiter->audit_entry != NULL) {
+    if (waiter->audit_entry != nullptr) {
         free(waiter->audit_entry);
-        waiter->audit_entry = NULL;
+        waiter->audit_entry = nullptr;
     }
     return_share(waiters, waiter);
     waiters->held_bytes -= waiter->held_bytes;
@@ -236,8 +236,8 @@ void waiters_remove(struct waiters *waiters, struct waiter *waiter)
 static struct waiter *find_earliest(const struct waiters *waiters)
 {
     struct waiter *first = TAILQ_FIRST(&waiters->in_order);
-    const struct number_node *other = number_tree_next(waiters->deadlines, NULL);
-    if (other != NULL && (first == NULL || other->number <= first->deadline_ms)) {
+    const struct number_node *other = number_tree_next(waiters->deadlines, nullptr);
+    if (other != nullptr && (first == nullptr || other->number <= first->deadline_ms)) {
         return &waiters->table[other - waiters->deadline_nodes];
     }
     return first;
@@ -246,13 +246,13 @@ static struct waiter *find_earliest(const struct waiters *waiters)
 uint64_t waiters_next_deadline(const struct waiters *waiters)
 {
     const struct waiter *waiter = find_earliest(waiters);
-    return waiter != NULL ? waiter->deadline_ms : UINT64_MAX;
+    return waiter != nullptr ? waiter->deadline_ms : UINT64_MAX;
 }
 
 struct waiter *waiters_first_due(const struct waiters *waiters, uint64_t now_ms)
 {
     struct waiter *waiter = find_earliest(waiters);
-    return waiter != NULL && waiter->deadline_ms <= now_ms ? waiter : NULL;
+    return waiter != nullptr && waiter->deadline_ms <= now_ms ? waiter : nullptr;
 }
 
 void waiters_await_revision(struct waiters *waiters, struct waiter *waiter)
@@ -265,9 +265,9 @@ void waiters_await_revision(struct waiters *waiters, struct waiter *waiter)
 
 struct waiter *waiters_take_reached(struct waiters *waiters, uint64_t revision)
 {
-    struct number_node *first = number_tree_next(waiters->revisions, NULL);
-    if (first == NULL || first->number > revision) {
-        return NULL;
+    struct number_node *first = number_tree_next(waiters->revisions, nullptr);
+    if (first == nullptr || first->number > revision) {
+        return nullptr;
     }
     number_tree_remove(&waiters->revisions, first);
     return &waiters->table[first - waiters->revision_nodes];
@@ -275,11 +275,11 @@ struct waiter *waiters_take_reached(struct waiters *waiters, uint64_t revision)
 
 void waiter_list_push(struct waiter_list *list, struct waiter *waiter)
 {
-    CHECK(waiter->list == NULL && !waiter->is_plain_write);
+    CHECK(waiter->list == nullptr && !waiter->is_plain_write);
     waiter->list = list;
-    waiter->list_next = NULL;
+    waiter->list_next = nullptr;
     waiter->list_previous = list->last;
-    if (list->last != NULL) {
+    if (list->last != nullptr) {
         list->last->list_next = waiter;
     } else {
         list->first = waiter;
@@ -291,19 +291,19 @@ void waiter_list_push(struct waiter_list *list, struct waiter *waiter)
 void waiter_list_remove(struct waiter *waiter)
 {
     struct waiter_list *list = waiter->list;
-    if (list == NULL) {
+    if (list == nullptr) {
         return;
     }
-    if (waiter->list_previous != NULL) {
+    if (waiter->list_previous != nullptr) {
         waiter->list_previous->list_next = waiter->list_next;
     } else {
         list->first = waiter->list_next;
     }
-    if (waiter->list_next != NULL) {
+    if (waiter->list_next != nullptr) {
         waiter->list_next->list_previous = waiter->list_previous;
     } else {
         list->last = waiter->list_previous;
     }
     list->count--;
-    waiter->list = NULL;
+    waiter->list = nullptr;
 }

@@ -27,15 +27,15 @@ static void put_prefixes(const struct kv *kv,
     json_open_array(json, type == PERMISSION_READ ? "read" : "write");
     for (uint32_t i = 0; i < account->role_count; i++) {
         const struct role *role = kv_role_by_name(kv, account->roles[i]);
-        for (uint32_t k = 0; role != NULL && k < role->permission_count &&
+        for (uint32_t k = 0; role != nullptr && k < role->permission_count &&
                              count < ACCOUNT_REPORT_PREFIXES_MAX;
              k++) {
             const struct permission *permission = &role->permissions[k];
-            struct cs_view prefix = {0};
+            struct cs_view prefix = {};
             if ((permission->type == type || permission->type == PERMISSION_READWRITE) &&
                 permission->key.bytes <= LIMIT_USER_PREFIX_BYTES &&
                 find_prefix(permission, &prefix)) {
-                json_put_bytes(json, NULL, prefix);
+                json_put_bytes(json, nullptr, prefix);
                 count++;
             }
         }
@@ -47,7 +47,7 @@ void account_report_write(const struct kv *kv,
                           const struct account *account,
                           struct json *json)
 {
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     json_put_string(json, "name", account->name);
     put_prefixes(kv, account, PERMISSION_READ, json);
     put_prefixes(kv, account, PERMISSION_WRITE, json);
@@ -56,7 +56,7 @@ void account_report_write(const struct kv *kv,
     json_put_bool(json, "https_only", false);
     json_open_array(json, "roles");
     for (uint32_t i = 0; i < account->role_count; i++) {
-        json_put_bytes(json, NULL, account->roles[i]);
+        json_put_bytes(json, nullptr, account->roles[i]);
     }
     json_close_array(json);
     json_close_object(json);

@@ -26,7 +26,7 @@ static struct id_text id_of(const struct replica *replica, const char *name)
 static void write_role(const struct replica *replica, struct cs_buffer *out)
 {
     bool has_leader =
-        replica_leader_name(replica) != NULL && replica_hears_quorum(replica);
+        replica_leader_name(replica) != nullptr && replica_hears_quorum(replica);
     metric_write_gauge(out, "etcd_server_has_leader",
                        "1 if this node has a leader and a quorum.", has_leader);
     metric_write_gauge(out, "etcd_server_is_leader", "1 if this node is that leader.",
@@ -63,7 +63,7 @@ static void write_log(const struct status_facts *facts, struct cs_buffer *out)
     metric_write_counter(out, "etcd_disk_wal_write_bytes_total",
                          "Bytes written to the log.", stats->log_bytes);
     if (facts->settings->durability != DURABILITY_NONE) {
-        metric_add_timings(&syncs, NULL, &stats->syncs);
+        metric_add_timings(&syncs, nullptr, &stats->syncs);
     }
 }
 
@@ -112,7 +112,7 @@ static void write_leases(const struct status_facts *facts, struct cs_buffer *out
                          "Leases revoked or expired.", counts->leases_ended);
     metric_write_counter(out, "etcd_debugging_server_lease_expired_total",
                          "Leases expired.", counts->leases_expired);
-    if (traffic != NULL) {
+    if (traffic != nullptr) {
         metric_write_counter(out, "etcd_debugging_lease_renewed_total",
                              "Renewals by this node's clients.",
                              traffic->answers[OP_LEASE_RENEW][CS_OK]);
@@ -129,7 +129,7 @@ static void write_by_peer(const struct replica *replica,
     MEMBER_SET_FOREACH(member, member_set_of_peers(replica))
     {
         const struct id_text id = id_of(replica, replica_name(replica, member));
-        const struct metric_label labels[] = {{label, id.digits}, {0}};
+        const struct metric_label labels[] = {{label, id.digits}, {}};
         metric_add(&metric, labels, values[member]);
     }
 }
@@ -165,7 +165,7 @@ static void write_contacts(const struct replica *replica, struct cs_buffer *out)
         const struct id_text id = id_of(replica, replica_name(replica, member));
         const struct metric_label labels[] = {{"Local", own.digits},
                                               {"Remote", id.digits},
-                                              {0}};
+                                              {}};
         metric_add(&active, labels, replica_view(replica)->heard_mask >> member & 1u);
     }
 }
@@ -179,7 +179,7 @@ static void write_round_trips(const struct replica *replica, struct cs_buffer *o
     MEMBER_SET_FOREACH(member, member_set_of_peers(replica))
     {
         const struct id_text id = id_of(replica, replica_name(replica, member));
-        const struct metric_label labels[] = {{"To", id.digits}, {0}};
+        const struct metric_label labels[] = {{"To", id.digits}, {}};
         metric_add_timings(&trips, labels,
                            &replica_stats_of(replica)->peers[member].round_trips);
     }

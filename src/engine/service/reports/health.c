@@ -38,7 +38,7 @@ enum cs_status health_find_readiness(const struct replica *replica, struct error
     if ((obstacles & UNAVAILABILITY_DELAYS) != 0) {
         add_delay(replica, obstacles, out);
     } else {
-        errors_set_status(replica, status, NULL, out);
+        errors_set_status(replica, status, nullptr, out);
     }
     return status;
 }

@@ -41,7 +41,7 @@ void memory_report_write_metrics(struct cs_buffer *out)
     struct metric used = metric_of(out, "gauge", "consens_memory_bytes",
                                    "Memory that counts against the budget, by its use.");
     for (enum memory_part part = MEMORY_DATA; part < MEMORY_PARTS; part++) {
-        const struct metric_label use[] = {{"use", PARTS[part].label}, {0}};
+        const struct metric_label use[] = {{"use", PARTS[part].label}, {}};
         metric_add(&used, use, memory_used(part));
     }
     metric_write_gauge(out, "consens_memory_budget_bytes",

@@ -14,7 +14,7 @@ void node_stats_write_status(const struct security_stats *stats,
     json_put_text(json, "security", WORDS[security]);
     json_open_array(json, "secrets");
     for (uint32_t i = 0; i < stats->secret_count; i++) {
-        json_put_text(json, NULL, stats->fingerprints[i]);
+        json_put_text(json, nullptr, stats->fingerprints[i]);
     }
     json_close_array(json);
 }
@@ -30,7 +30,7 @@ static void write_denials(const struct callers *callers, struct cs_buffer *out)
         metric_of(out, "counter", "consens_access_refused_total",
                   "Requests refused because of their credential or its rights.");
     for (uint32_t kind = 0; kind < DENIAL_KINDS; kind++) {
-        const struct metric_label reason[] = {{"reason", WORDS[kind]}, {0}};
+        const struct metric_label reason[] = {{"reason", WORDS[kind]}, {}};
         metric_add(&refused, reason, callers->denials[kind]);
     }
 }
@@ -39,8 +39,8 @@ void node_stats_write_metrics(const struct security_stats *stats,
                               const struct callers *callers,
                               struct cs_buffer *out)
 {
-    static const struct metric_label client[] = {{"port", "client"}, {0}};
-    static const struct metric_label peer[] = {{"port", "peer"}, {0}};
+    static const struct metric_label client[] = {{"port", "client"}, {}};
+    static const struct metric_label peer[] = {{"port", "peer"}, {}};
     struct metric anonymous =
         metric_of(out, "counter", "consens_requests_without_credential_total",
                   "Requests that were admitted only because insecure is set.");
@@ -48,7 +48,7 @@ void node_stats_write_metrics(const struct security_stats *stats,
         metric_of(out, "counter", "consens_handshakes_refused_total",
                   "CURVE handshakes that this node has refused.");
     write_denials(callers, out);
-    metric_add(&anonymous, NULL, callers->anonymous_count);
+    metric_add(&anonymous, nullptr, callers->anonymous_count);
     metric_add(&handshakes, client, stats->client_handshakes_refused);
     metric_add(&handshakes, peer, stats->peer_handshakes_refused);
     if (stats->certificate_expiry_s != 0) {
@@ -67,7 +67,7 @@ void node_stats_write_audit(const struct security_stats *stats, struct cs_buffer
 {
     struct metric lost = metric_of(out, "counter", "consens_audit_lines_lost_total",
                                    "Lines of the audit log that stderr never got.");
-    metric_add(&lost, NULL, stats->audit_lost_count);
+    metric_add(&lost, nullptr, stats->audit_lost_count);
     metric_write_gauge(out, "consens_audit_lines_queued",
                        "Lines of the audit log that wait for stderr.",
                        stats->audit_queued_count);

@@ -188,7 +188,7 @@ add_others(const struct overview *overview, const char *name, struct error *out)
         others |= (uint32_t)warning_kinds_has(overview->reports[member].warnings, kind)
                   << member;
     }
-    if (others != 0 && warning_kinds_problem(kind) != NULL) {
+    if (others != 0 && warning_kinds_problem(kind) != nullptr) {
         error_add(out, ". ");
         advice_add_list(overview->replica, others, out);
         error_add(out, " also %s %s", mask_count(others) == 1 ? "has" : "have",
@@ -205,9 +205,10 @@ uint32_t overview_write_warnings(const struct overview *overview,
     uint32_t count = 0;
     json_open_array(json, "warnings");
     for (const char *name, *text; warning_kinds_next(&warnings, &name, &text);) {
-        struct error message = {0};
+        struct error message = {};
         (void)error_set(&message, "%s", text);
-        for (const struct log_term *at = glossary; at != NULL && at->term != NULL; at++) {
+        for (const struct log_term *at = glossary; at != nullptr && at->term != nullptr;
+             at++) {
             if (log_has_term(text, strlen(text), at->term)) {
                 error_add(&message, ". For %s, use %s", at->term, at->meaning);
             }
@@ -215,7 +216,7 @@ uint32_t overview_write_warnings(const struct overview *overview,
         if (!warning_kinds_is_covered(kinds, view_of_text(name))) {
             count++;
             add_others(overview, name, &message);
-            json_put_text(json, NULL, message.text);
+            json_put_text(json, nullptr, message.text);
         }
     }
     json_close_array(json);
@@ -297,7 +298,7 @@ static void write_problems(const struct overview *overview, struct json *json)
                                ? 1u << member
                                : find_alike(overview, left, problems.text);
         left &= ~members;
-        struct error text = {0};
+        struct error text = {};
         advice_add_list(replica, members, &text);
         if (obstacle[0] != '\0') {
             error_add(&text, " %s%s", obstacle, problems.text[0] != '\0' ? ". It" : "");
@@ -308,7 +309,7 @@ static void write_problems(const struct overview *overview, struct json *json)
         }
         add_source(overview, member, &text);
         if (obstacle[0] != '\0' || problems.text[0] != '\0') {
-            json_put_text(json, NULL, text.text);
+            json_put_text(json, nullptr, text.text);
         }
     }
 }
@@ -331,7 +332,7 @@ write_peer(const struct overview *overview, uint32_t member, struct json *json)
     const char *name = replica_name(replica, member);
     const char *release = overview->reports[member].release;
     const char *own = overview->reports[own_index(overview)].release;
-    struct error text = {0};
+    struct error text = {};
     if (mask_has(overview->unknown & ~overview->unready & ~find_explained(overview),
                  member) &&
         should_have_reported(replica, member)) {
@@ -346,7 +347,7 @@ write_peer(const struct overview *overview, uint32_t member, struct json *json)
                         replica_own_name(replica), own);
     }
     if (text.text[0] != '\0') {
-        json_put_text(json, NULL, text.text);
+        json_put_text(json, nullptr, text.text);
     }
 }
 
@@ -361,11 +362,11 @@ static void write_links(const struct overview *overview, struct json *json)
         MEMBER_SET_FOREACH(other, overview->cuts[member])
         {
             uint32_t ends = 1u << member | 1u << other;
-            struct error text = {0};
+            struct error text = {};
             (void)error_set(&text, WARNING_LINK, replica_name(replica, member),
                             replica_name(replica, other));
             if ((ends & own) == 0 || (ends & stated) == 0) {
-                json_put_text(json, NULL, text.text);
+                json_put_text(json, nullptr, text.text);
             }
         }
     }
@@ -378,7 +379,7 @@ void overview_write_findings(const struct overview *overview, struct json *json)
     json_open_array(json, "findings");
     write_links(overview, json);
     if (overview_explain_clocks(overview, &clocks)) {
-        json_put_text(json, NULL, clocks.text);
+        json_put_text(json, nullptr, clocks.text);
     }
     write_problems(overview, json);
     MEMBER_SET_FOREACH(member,
@@ -449,18 +450,18 @@ void overview_write_member(const struct overview *overview,
     json_open_array(json, "warnings");
     struct cs_view rest = view_of_text(report->warnings);
     for (struct cs_view kind; warning_kinds_take(&rest, &kind);) {
-        json_put_string(json, NULL, kind);
+        json_put_string(json, nullptr, kind);
     }
     json_close_array(json);
     json_open_array(json, "hears");
     MEMBER_SET_FOREACH(other, report->links & member_set_of_members(overview->replica))
     {
-        json_put_text(json, NULL, replica_name(overview->replica, other));
+        json_put_text(json, nullptr, replica_name(overview->replica, other));
     }
     json_close_array(json);
     json_put_i64(json, "clock_offset_ms", overview->clock_offset_ms[member]);
     const struct error problems = warning_kinds_describe(report->warnings, "");
-    json_put_text(json, "problems", problems.text[0] != '\0' ? problems.text : NULL);
+    json_put_text(json, "problems", problems.text[0] != '\0' ? problems.text : nullptr);
     json_close_object(json);
 }
 
@@ -476,7 +477,7 @@ static void write_warning_metric(const struct overview *overview, struct cs_buff
         const struct metric_label labels[] = {
             {"member", replica_name(overview->replica, member)},
             {"kind", text},
-            {0}};
+            {}};
         struct cs_view rest = view_of_text(overview->reports[member].warnings);
         for (struct cs_view kind; warning_kinds_take(&rest, &kind);) {
             (void)snprintf(text, sizeof text, "%.*s", (int)kind.bytes,
@@ -501,7 +502,7 @@ static void write_link_metric(const struct overview *overview, struct cs_buffer 
         {
             const struct metric_label ends[] = {{"member", replica_name(replica, member)},
                                                 {"peer", replica_name(replica, other)},
-                                                {0}};
+                                                {}};
             metric_add(&metric, ends, mask_has(overview->cuts[member], other));
         }
     }
@@ -514,7 +515,7 @@ void overview_write_backup_metrics(const struct overview *overview, struct cs_bu
         metric_of(out, "gauge", "consens_backup_age_seconds",
                   "Time since any node served a whole backup, if this one knows.");
     if (overview->knows_backup) {
-        metric_add_us(&age, NULL, overview->backup_age_ms * 1000);
+        metric_add_us(&age, nullptr, overview->backup_age_ms * 1000);
     }
     metric_write_counter(out, "consens_backups_total",
                          "Whole backups that this node has served.",
@@ -529,7 +530,7 @@ void overview_write_metrics(const struct overview *overview, struct cs_buffer *o
     struct metric skew = metric_of(
         out, "gauge", "consens_member_clock_skew_seconds",
         "Distance of the member's clock from the others; 0 while it agrees with most.");
-    struct metric_label member[] = {{"member", NULL}, {0}};
+    struct metric_label member[] = {{"member", nullptr}, {}};
     MEMBER_SET_FOREACH(member_index, overview->known)
     {
         member[0].value = replica_name(overview->replica, member_index);
@@ -575,7 +576,7 @@ static struct error list_faults(const struct overview *overview)
     uint32_t heard = all & (view->heard_mask | own);
     // A node that does not vote may not learn whether the others do.
     uint32_t voters = (view->voter_mask & own) != 0 ? view->voter_mask : heard;
-    struct error faults = {0};
+    struct error faults = {};
     uint32_t too_old = all & replica_too_old(replica);
     add_clause(replica, too_old, "is too old", "are too old", &faults);
     add_clause(replica, all & ~heard & ~too_old, "is unreachable", "are unreachable",
@@ -633,7 +634,7 @@ add_complete(const struct overview *overview, const char *state, struct error *o
                   state, overview->tolerated);
     }
     uint32_t replicas = others & paxos_latest_of(replica_core(replica))->replicas;
-    struct error rest = {0};
+    struct error rest = {};
     add_clause(replica, others & ~replicas,
                count == 1 ? "votes once a third node is ready" : "does not vote yet",
                "do not vote yet", &rest);
@@ -645,7 +646,7 @@ add_complete(const struct overview *overview, const char *state, struct error *o
 static struct error list_links_and_clocks(const struct overview *overview)
 {
     const struct replica *replica = overview->replica;
-    struct error text = {0};
+    struct error text = {};
     MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
         uint32_t count = mask_count(overview->cuts[member]);
@@ -678,7 +679,7 @@ static struct error list_doubts(const struct overview *overview)
         const struct error problems = describe_problems(overview, member);
         with_problems |= (uint32_t)(problems.text[0] != '\0') << member;
     }
-    struct error text = {0};
+    struct error text = {};
     add_clause(replica, peers & overview->unready, "cannot serve", "cannot serve", &text);
     add_clause(replica, with_problems, "has a warning", "have warnings", &text);
     add_clause(replica, others & overview->unknown, "is in an unknown state",

@@ -27,7 +27,7 @@ enum {
 
 static uint64_t wall_ms(const struct peer_reports *reports)
 {
-    return reports->wall_us != NULL
+    return reports->wall_us != nullptr
                ? smaller(reports->wall_us() / 1000, NODE_REPORT_MS_MAX)
                : 0;
 }
@@ -174,7 +174,7 @@ struct link_map peer_reports_map_links(const struct peer_reports *reports,
     uint32_t own = replica_settings_of(reports->replica)->core.member_index;
     uint32_t members =
         member_set_of_members(reports->replica) & ~replica_too_old(reports->replica);
-    uint32_t links[PAXOS_MEMBERS_MAX] = {0};
+    uint32_t links[PAXOS_MEMBERS_MAX] = {};
     struct link_map map = {.known = (1u << own | peer_reports_find_current(reports)) &
                                     members & ~hidden};
     MEMBER_SET_FOREACH(member, map.known)
@@ -307,7 +307,7 @@ static bool differ(const struct node_report *one, const struct node_report *othe
 static void tell(struct peer_reports *reports, uint32_t member)
 {
     struct node_report report = reports->sent;
-    struct cs_buffer body = {0};
+    struct cs_buffer body = {};
     report.wall_ms = wall_ms(reports);
     report.lead_ms =
         mask_has(report.reporters, member) ? reports->kept[member].lead_ms : 0;

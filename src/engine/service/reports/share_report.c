@@ -53,7 +53,7 @@ static struct ranking list_teams(const struct kv *kv)
         for (; at > 0 && ranking.rows[at - 1].team.bytes < team.bytes; at--) {
             ranking.rows[at] = ranking.rows[at - 1];
         }
-        ranking.rows[at] = (struct listed){team, user != NULL ? user->quota_bytes : 0};
+        ranking.rows[at] = (struct listed){team, user != nullptr ? user->quota_bytes : 0};
         if (ranking.count > LISTED_MAX) {
             drop_one(&ranking);
         }
@@ -75,7 +75,7 @@ void share_report_write_status(const struct replica *replica, struct json *json)
     json_open_array(json, "shares");
     for (const struct listed *row = ranking.rows; row < ranking.rows + ranking.count;
          row++) {
-        json_open_object(json, NULL);
+        json_open_object(json, nullptr);
         json_put_string(json, "user", row->team.name);
         json_put_u64(json, "keys", row->team.key_count);
         json_put_u64(json, "bytes", row->team.bytes);

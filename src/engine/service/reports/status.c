@@ -44,7 +44,7 @@ static void write_identity(const struct status_facts *facts, struct json *json)
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
     const struct service_settings *settings = facts->settings;
     json_put_text(json, "name",
-                  settings->cluster_name != NULL ? settings->cluster_name : "");
+                  settings->cluster_name != nullptr ? settings->cluster_name : "");
     json_put_text(json, "node", replica_own_name(replica));
     json_put_u64(json, "seat", replica_settings_of(replica)->core.member_index);
     json_put_text(json, "role", role_word(replica));
@@ -90,7 +90,8 @@ static void write_log(const struct status_facts *facts, struct json *json)
     if (settings->log_io != SERVICE_IO_UNKNOWN) {
         json_put_bool(json, "direct_io", settings->log_io == SERVICE_IO_DIRECT);
     }
-    json_put_bool(json, "disk_has_room", replica_storage_of(replica).space_error == NULL);
+    json_put_bool(json, "disk_has_room",
+                  replica_storage_of(replica).space_error == nullptr);
     json_put_u64(json, "requests_waiting", facts->requests_waiting);
     json_put_u64(json, "watches", facts->watches);
     json_put_u64(json, "writes_applied", stats->writes_applied);
@@ -110,8 +111,8 @@ static void write_disk(const struct status_facts *facts, struct json *json)
     const struct replica_storage storage = replica_storage_of(replica);
     bool exists = storage.snapshot_slot != 0;
     json_open_object(json, "disk");
-    json_put_u64_or_null(json, "log_bytes", progress != NULL,
-                         progress != NULL ? atomic_load(&progress->log_bytes) : 0);
+    json_put_u64_or_null(json, "log_bytes", progress != nullptr,
+                         progress != nullptr ? atomic_load(&progress->log_bytes) : 0);
     json_put_u64(json, "log_first_slot", storage.log_first_slot);
     json_put_u64(json, "log_bytes_since_snapshot", storage.log_bytes);
     json_put_u64_or_null(json, "snapshot_slot", exists, storage.snapshot_slot);
@@ -140,7 +141,7 @@ static void write_members(const struct overview *overview, struct json *json)
     json_open_array(json, "members");
     MEMBER_SET_FOREACH(member, member_set_of_members(replica))
     {
-        json_open_object(json, NULL);
+        json_open_object(json, nullptr);
         json_put_text(json, "name", replica_name(replica, member));
         json_put_bool(json, "heard", is_heard(replica, member));
         json_close_object(json);
@@ -154,8 +155,8 @@ static void write_members(const struct overview *overview, struct json *json)
 static void write_assessment(const struct status_facts *facts, struct json *json)
 {
     const struct overview *overview = facts->overview;
-    struct error summary = {0};
-    struct error recovery = {0};
+    struct error summary = {};
+    struct error recovery = {};
     uint32_t count = overview_write_warnings(overview, facts->warnings,
                                              facts->settings->glossary, json);
     json_put_text(json, "health", overview_summarize(overview, count, &summary));
@@ -173,7 +174,7 @@ static enum cs_status respond_status(const struct status_facts *facts,
                                      struct cs_buffer *text)
 {
     struct json json = json_over(text);
-    json_open_object(&json, NULL);
+    json_open_object(&json, nullptr);
     write_identity(facts, &json);
     node_stats_write_status(facts->stats, facts->settings->security, &json);
     write_progress(facts->replica, &json);
@@ -211,14 +212,14 @@ static const char *member_role(const struct replica *replica,
         return "leader";
     }
     if (!member->is_known) {
-        return NULL;
+        return nullptr;
     }
     return member->abstains ? "abstaining" : member->is_recovering ? "gated" : "follower";
 }
 
 static void write_address(struct json *json, const char *field, const char *address)
 {
-    json_put_text(json, field, address[0] != '\0' ? address : NULL);
+    json_put_text(json, field, address[0] != '\0' ? address : nullptr);
 }
 
 static void
@@ -232,7 +233,7 @@ write_member(const struct status_facts *facts, uint32_t member_index, struct jso
     bool is_silent = !is_heard(replica, member_index);
     bool is_known = member.is_known && !member.is_joining;
     uint64_t now_ms = replica_now_ms(replica);
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     json_put_text(json, "name", replica_name(replica, member_index));
     json_put_u64(json, "seat", member_index);
     json_put_text(json, "role", member_role(replica, member_index, &member));
@@ -249,7 +250,7 @@ write_member(const struct status_facts *facts, uint32_t member_index, struct jso
     json_put_text(json, "version",
                   mask_has(facts->overview->known, member_index)
                       ? facts->overview->reports[member_index].release
-                      : NULL);
+                      : nullptr);
     write_address(json, "url", info->http);
     write_address(json, "client", info->client);
     write_address(json, "client_secure", info->secure);
@@ -264,7 +265,7 @@ static enum cs_status respond_members(const struct status_facts *facts,
 {
     const struct replica *replica = facts->replica;
     struct json json = json_over(text);
-    json_open_object(&json, NULL);
+    json_open_object(&json, nullptr);
     json_put_text(&json, "node", replica_own_name(replica));
     json_put_text(&json, "leader", replica_leader_name(replica));
     json_open_array(&json, "members");
@@ -277,7 +278,7 @@ static enum cs_status respond_members(const struct status_facts *facts,
     json_put_u64(&json, "level", kv_level(replica_state(replica)));
     json_put_u64(&json, "generation", generation_of(replica));
     json_put_bool(&json, "restored", replica_settings_of(replica)->core.is_restored);
-    if (facts->settings->realm != NULL && facts->settings->realm[0] != '\0') {
+    if (facts->settings->realm != nullptr && facts->settings->realm[0] != '\0') {
         json_put_text(&json, "realm", facts->settings->realm);
     }
     json_close_object(&json);
@@ -320,7 +321,7 @@ static void write_state(const struct status_facts *facts, struct cs_buffer *out)
     }
     metric_write_gauge(out, "consens_disk_has_room",
                        "0 while this node lacks disk space.",
-                       replica_storage_of(replica).space_error == NULL);
+                       replica_storage_of(replica).space_error == nullptr);
     metric_write_gauge(out, "consens_log_slots",
                        "Length of the log in slots. Each holds a batch of writes.",
                        replica_view(replica)->length);
@@ -355,9 +356,10 @@ static void write_snapshots(const struct replica *replica, struct cs_buffer *out
     }
     metric_write_gauge(out, "consens_saving", "1 while a snapshot is being written.",
                        storage.is_saving);
-    metric_add(&count, NULL, replica_stats_of(replica)->snapshots);
+    metric_add(&count, nullptr, replica_stats_of(replica)->snapshots);
     if (storage.snapshot_ms != 0) {
-        metric_add_us(&age, NULL, (replica_now_ms(replica) - storage.snapshot_ms) * 1000);
+        metric_add_us(&age, nullptr,
+                      (replica_now_ms(replica) - storage.snapshot_ms) * 1000);
     }
 }
 
@@ -368,7 +370,7 @@ static void write_lag(const struct replica *replica, struct cs_buffer *out)
                   "This node has every write that was acknowledged longer ago.");
     uint64_t lag_ms = replica_lag_ms(replica);
     if (lag_ms != RESPONSE_LAG_UNKNOWN) {
-        metric_add_us(&lag, NULL, lag_ms * 1000);
+        metric_add_us(&lag, nullptr, lag_ms * 1000);
     }
 }
 
@@ -381,7 +383,7 @@ static void write_memberships(const struct replica *replica, struct cs_buffer *o
         const struct metric_label labels[] = {
             {"member", replica_name(replica, member)},
             {"membership", member_kind_word(replica, member)},
-            {0},
+            {},
         };
         metric_add(&info, labels, 1);
     }
@@ -395,7 +397,7 @@ static void write_peers(const struct replica *replica, struct cs_buffer *out)
                                     "1 if this node is in contact with the peer.");
     MEMBER_SET_FOREACH(member, member_set_of_peers(replica))
     {
-        const struct metric_label peer[] = {{"peer", replica_name(replica, member)}, {0}};
+        const struct metric_label peer[] = {{"peer", replica_name(replica, member)}, {}};
         metric_add(&heard, peer, is_heard(replica, member));
     }
 }
@@ -408,7 +410,7 @@ static void write_peers_lag(const struct replica *replica, struct cs_buffer *out
     MEMBER_SET_FOREACH(member_index, member_set_of_peers(replica))
     {
         const struct metric_label peer[] = {{"peer", replica_name(replica, member_index)},
-                                            {0}};
+                                            {}};
         const struct paxos_member member =
             paxos_member_of(replica_core(replica), member_index);
         if (member.is_known && !member.is_joining && member.has_behind) {
@@ -428,7 +430,7 @@ static void write_requests(const struct traffic *traffic, struct cs_buffer *out)
             const struct metric_label labels[] = {
                 {"operation", op_exists(operation) ? row->word : "unreadable"},
                 {"code", status_word((enum cs_status)status)},
-                {0},
+                {},
             };
             if (traffic->answers[operation][status] > 0) {
                 metric_add(&requests, labels, traffic->answers[operation][status]);
@@ -461,7 +463,7 @@ static void write_durations(const struct traffic *traffic, struct cs_buffer *out
                   "Time from a served request's arrival at the store to its response.");
     for (size_t i = 0; i < sizeof TIMED / sizeof *TIMED; i++) {
         const struct metric_label labels[] = {{"operation", op_row_of(TIMED[i])->word},
-                                              {0}};
+                                              {}};
         metric_add_timings(&requests, labels, &traffic->timings[TIMED[i]]);
     }
 }
@@ -488,7 +490,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     overview_write_metrics(facts->overview, out);
     write_peers(replica, out);
     write_peers_lag(replica, out);
-    metric_add_timings(&syncs, NULL, &replica_stats_of(replica)->syncs);
+    metric_add_timings(&syncs, nullptr, &replica_stats_of(replica)->syncs);
     node_stats_write_audit(facts->stats, out);
     if (facts->settings->security != SERVICE_OPEN) {
         node_stats_write_metrics(facts->stats, facts->callers, out);
@@ -496,7 +498,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
                            "Watches and waiting requests that have no credential.",
                            facts->anonymous_open);
     }
-    if (traffic != NULL) {
+    if (traffic != nullptr) {
         write_requests(traffic, out);
         write_outcomes(traffic, out);
         write_durations(traffic, out);
@@ -510,7 +512,7 @@ static enum cs_status respond_whoami(const struct status_facts *facts,
                                      struct cs_buffer *text)
 {
     struct json json = json_over(text);
-    if (facts->user->account != NULL) {
+    if (facts->user->account != nullptr) {
         account_report_write(replica_state(facts->replica), facts->user->account, &json);
     } else {
         token_list_put_one(&json, replica_state(facts->replica), facts->user);
@@ -531,7 +533,7 @@ static enum cs_status respond_permit(const struct status_facts *facts,
 static enum cs_status respond_ready(const struct status_facts *facts,
                                     struct cs_buffer *text)
 {
-    struct error why = {0};
+    struct error why = {};
     enum cs_status status = health_probe(facts->replica, &why);
     buffer_append(text, why.text, strlen(why.text));
     return status;
@@ -541,8 +543,8 @@ static enum cs_status respond_endpoints(const struct status_facts *facts,
                                         struct cs_buffer *out)
 {
     const struct progress *progress = facts->settings->progress;
-    endpoints_write_report(facts->replica, progress != NULL ? progress->process_tag : 0,
-                           out);
+    endpoints_write_report(facts->replica,
+                           progress != nullptr ? progress->process_tag : 0, out);
     return CS_OK;
 }
 

@@ -27,14 +27,14 @@ static int compare_loads(const void *left, const void *right)
 static void put_node(const struct replica *replica, struct json *json)
 {
     json_open_array(json, "nodes");
-    json_put_text(json, NULL, replica_own_name(replica));
+    json_put_text(json, nullptr, replica_own_name(replica));
     json_close_array(json);
 }
 
 /* A caller's costliest recent request. Keys may hold any bytes, so the key is escaped. */
 static void put_costliest(const struct usage_sample *sample, struct json *json)
 {
-    struct cs_buffer key = {0};
+    struct cs_buffer key = {};
     escape_append(&key, view_of(sample->key, sample->key_bytes));
     json_open_object(json, "costliest");
     json_put_string(json, "operation", view_of_text(op_row_of(sample->operation)->word));
@@ -49,7 +49,7 @@ put_caller(const struct replica *replica, const struct usage_row *row, struct js
 {
     const struct usage_period rates = usage_rates_of(row, replica_now_ms(replica));
     const struct usage_holding holding = usage_holding_of(row);
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     json_put_text(json, "caller", usage_caller_of(row).text);
     json_put_string(json, "user", view_of(row->name, row->name_bytes));
     json_put_string(json, "address", view_of(row->address, row->address_bytes));
@@ -103,7 +103,7 @@ put_brake(const struct brakes *brakes, const struct brake *brake, struct json *j
         count += row->is_used && brake_matches(brake, view_of(row->name, row->name_bytes),
                                                view_of(row->address, row->address_bytes));
     }
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     json_put_text(json, "caller", brake->order.caller);
     json_put_u64(json, "rate", brake->order.rate);
     json_put_u64(json, "seconds", (brake->until_ms - now_ms + 999) / 1000);
@@ -116,7 +116,7 @@ put_brake(const struct brakes *brakes, const struct brake *brake, struct json *j
 void usage_report_write(const struct brakes *brakes, struct cs_buffer *out)
 {
     struct json json = json_over(out);
-    json_open_object(&json, NULL);
+    json_open_object(&json, nullptr);
     put_node(brakes->replica, &json);
     json_open_array(&json, "brakes");
     for (uint32_t i = 0; i < brakes->count; i++) {

@@ -60,8 +60,8 @@ bool warning_kinds_next(struct cs_view *rest,
                         const char **out_kind,
                         const char **out_text)
 {
-    struct cs_view kind = {0};
-    struct cs_view text = {0};
+    struct cs_view kind = {};
+    struct cs_view text = {};
     bool has_one = text_take_part(rest, '\0', &kind) && text_take_part(rest, '\0', &text);
     *out_kind = (const char *)kind.data;
     *out_text = (const char *)text.data;
@@ -91,7 +91,7 @@ const char *warning_kinds_problem(struct cs_view kind)
             return PROBLEMS[i].problem;
         }
     }
-    return warning_kinds_has(NO_OWN_PROBLEM, kind) ? NULL
+    return warning_kinds_has(NO_OWN_PROBLEM, kind) ? nullptr
                                                    : "a warning of a newer release";
 }
 
@@ -107,12 +107,12 @@ bool warning_kinds_is_covered(const char *kinds, struct cs_view kind)
 
 struct error warning_kinds_describe(const char *kinds, const char *stated)
 {
-    struct error text = {0};
+    struct error text = {};
     const char *last = "";
     struct cs_view rest = view_of_text(kinds);
     for (struct cs_view kind; warning_kinds_take(&rest, &kind);) {
         const char *problem = warning_kinds_problem(kind);
-        if (problem != NULL && !warning_kinds_has(stated, kind) &&
+        if (problem != nullptr && !warning_kinds_has(stated, kind) &&
             !warning_kinds_is_covered(kinds, kind)) {
             error_add(&text, "%s%s", text.text[0] != '\0' ? ", " : "", last);
             last = problem;

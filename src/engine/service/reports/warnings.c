@@ -58,8 +58,8 @@ static bool add_unreachable(const struct replica *replica,
                   ". If its disk is lost, start it once with %s, which copies the "
                   "data from the others and overwrites none. If its machine is gone, see "
                   "members.md in the manuals",
-                  settings->glossary != NULL ? "initial-cluster-state=existing"
-                                             : "--join");
+                  settings->glossary != nullptr ? "initial-cluster-state=existing"
+                                                : "--join");
     }
     MEMBER_SET_FOREACH(member, unheard & cut)
     {
@@ -176,7 +176,7 @@ static bool
 add_other_release(const struct replica *replica, uint32_t too_old, struct error *out)
 {
     const char *reason = replica_other_release(replica);
-    if (too_old == 0 && reason != NULL) {
+    if (too_old == 0 && reason != nullptr) {
         error_add(out,
                   "messages from another node are rejected: %s. Run the same release on "
                   "all nodes",
@@ -197,8 +197,8 @@ struct list {
 /* Ignores NULL and "". */
 static void warn(struct list *list, const char *name, const char *text)
 {
-    CHECK(list != NULL);
-    if (text != NULL && text[0] != '\0') {
+    CHECK(list != nullptr);
+    if (text != nullptr && text[0] != '\0') {
         buffer_append(list->texts, name, strlen(name) + 1);
         buffer_append(list->texts, text, strlen(text) + 1);
         list->count++;
@@ -223,20 +223,20 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
     };
     for (size_t i = 0; i < sizeof KINDS / sizeof KINDS[0]; i++) {
         warn(list, KINDS[i].name,
-             KINDS[i].add(replica, &list->next) ? list->next.text : NULL);
+             KINDS[i].add(replica, &list->next) ? list->next.text : nullptr);
     }
     const char *vanished = replica_storage_of(replica).vanished;
-    if (vanished != NULL) {
+    if (vanished != nullptr) {
         WARN(list, "vanished", WARNING_VANISHED, vanished);
     }
     const char *damage = replica_storage_of(replica).damage;
-    if (damage != NULL) {
+    if (damage != nullptr) {
         WARN(list, "snapshot_damaged",
              "%s. This node writes a new snapshot. Do not restart it until this warning "
              "disappears",
              damage);
     }
-    struct error names = {0};
+    struct error names = {};
     if (advice_add_names(replica, replica_differing(replica), &names) > 0) {
         WARN(list, "states_differ",
              "the state of %s differs from that of %s after the same writes: one of them "
@@ -318,7 +318,7 @@ static void warn_of_space(const struct replica *replica,
 {
     const struct replica_storage storage = replica_storage_of(replica);
     uint64_t bytes = kv_bytes(replica_state(replica));
-    if (storage.space_error != NULL) {
+    if (storage.space_error != nullptr) {
         WARN(list, "disk_full",
              "this node %s: %s. Free space or enlarge the volume, and writes "
              "resume automatically. Do not delete files from the data directory",
@@ -330,8 +330,8 @@ static void warn_of_space(const struct replica *replica,
         warn(list, "disk_full", list->next.text);
     }
     warn(list, "small_volume",
-         add_small_volume(replica, &list->next) ? list->next.text : NULL);
-    if (storage.snapshot_error != NULL) {
+         add_small_volume(replica, &list->next) ? list->next.text : nullptr);
+    if (storage.snapshot_error != nullptr) {
         WARN(list, "snapshots",
              "a snapshot could not be written, so the log keeps growing: %s. This node "
              "retries automatically",
@@ -394,15 +394,15 @@ uint32_t warnings_collect(const struct replica *replica,
     struct list list = {.texts = out};
     warn(&list, "other_release",
          add_other_release(replica, stats->too_old_peers, &list.next) ? list.next.text
-                                                                      : NULL);
+                                                                      : nullptr);
     warn(&list, "unreachable",
          add_unreachable(replica, settings, stats->cut_peers, &list.next) ? list.next.text
-                                                                          : NULL);
+                                                                          : nullptr);
     warn_of_cluster(replica, &list);
     warn_of_settings(settings, &list);
     if (settings->security == SERVICE_OPEN && kv_user_count(replica_state(replica)) > 0) {
         warn(&list, "tokens",
-             settings->glossary != NULL
+             settings->glossary != nullptr
                  ? "the data holds tokens, but their rights do not apply on a node that "
                    "starts as etcd: its flags decide who is admitted"
                  : "the data holds tokens, but this node has no secret, so everybody can "
@@ -428,8 +428,8 @@ uint32_t warnings_collect(const struct replica *replica,
     warn_of_space(replica, stats, &list);
     warn_of_responses(replica_state(replica), &list);
     warn(&list, "memory",
-         memory_report_add_warning(stats->usage, &list.next) ? list.next.text : NULL);
+         memory_report_add_warning(stats->usage, &list.next) ? list.next.text : nullptr);
     warn(&list, "stopping",
-         replica_is_stopping(replica) ? "this node is shutting down" : NULL);
+         replica_is_stopping(replica) ? "this node is shutting down" : nullptr);
     return list.count;
 }

@@ -141,7 +141,7 @@ void history_misses_write_cut_metric(const struct history_misses *misses,
     struct metric cut = metric_of(out, "gauge", "consens_history_cut",
                                   "1 for an hour after the history has dropped changes "
                                   "early, with the heaviest writer.");
-    metric_add(&cut, has_user ? user : NULL, is_cut(misses, replica));
+    metric_add(&cut, has_user ? user : nullptr, is_cut(misses, replica));
 }
 
 void history_misses_warn(const struct history_misses *misses,
@@ -178,7 +178,7 @@ void history_misses_write_status(const struct history_misses *misses,
     const uint64_t oldest_s =
         timeline_find_oldest(misses->timeline, history_oldest_readable(history));
     json_put_text(json, "history_since",
-                  oldest_s != 0 ? timestamp_format(oldest_s, 0).text : NULL);
+                  oldest_s != 0 ? timestamp_format(oldest_s, 0).text : nullptr);
     const struct error loss =
         history_chain_describe_loss(replica_history_chain(replica), history);
     json_put_text(json, "history_lost", loss.text[0] != '\0' ? loss.text : nullptr);
@@ -188,14 +188,14 @@ void history_misses_write_metrics(const struct history_misses *misses,
                                   const struct replica *replica,
                                   struct cs_buffer *out)
 {
-    static const struct metric_label read[] = {{"kind", "read"}, {0}};
-    static const struct metric_label watch[] = {{"kind", "watch"}, {0}};
+    static const struct metric_label read[] = {{"kind", "read"}, {}};
+    static const struct metric_label watch[] = {{"kind", "watch"}, {}};
     struct metric age = metric_of(out, "gauge", "consens_history_age_seconds",
                                   "Age of the oldest change in the history.");
     struct metric total = metric_of(
         out, "counter", "consens_history_misses_total",
         "Reads and watches that needed a revision which the history had dropped.");
-    metric_add_us(&age, NULL, find_age_ms(misses, replica) * 1000);
+    metric_add_us(&age, nullptr, find_age_ms(misses, replica) * 1000);
     metric_write_gauge(out, "consens_history_bytes", "Memory used by the history.",
                        history_bytes(kv_history(replica_state(replica))));
     metric_write_gauge(out, "consens_history_bytes_max",

@@ -15,7 +15,7 @@ static void add_sample(struct history_writers *writers, const struct author *aut
 {
     char *name = writers->names[writers->sample_count++ % HISTORY_WRITERS_SAMPLES];
     name[0] = '\0';
-    if (author != NULL) {
+    if (author != nullptr) {
         (void)snprintf(name, sizeof *writers->names, "%.*s", (int)author->name_bytes,
                        (const char *)author->name);
     }
@@ -42,7 +42,7 @@ void history_writers_sample(struct history_writers *writers,
             RECORD_BYTES + change.item.key.bytes + change.old.value.bytes;
         // An expiry has no author, but the key's writer has asked for it.
         const struct author *author =
-            change.item.author != NULL ? change.item.author : change.old.author;
+            change.item.author != nullptr ? change.item.author : change.old.author;
         for (; writers->unsampled_bytes >= interval;
              writers->unsampled_bytes -= interval) {
             add_sample(writers, author);

@@ -100,11 +100,12 @@ static struct key_result result_of(const struct state_read *read,
         .item_revision = item->modified_revision,
         .created_revision = item->created_revision,
         .version = item->version,
-        .value = op_row_of(read->op.number)->has_value ? item->value : view_of(NULL, 0),
+        .value =
+            op_row_of(read->op.number)->has_value ? item->value : view_of(nullptr, 0),
         .ttl_ms = item->ttl_ms,
         .owner = item->owner,
         .lease = item->lease,
-        .user = read->is_etcd ? view_of(NULL, 0) : item->user,
+        .user = read->is_etcd ? view_of(nullptr, 0) : item->user,
     };
 }
 
@@ -217,15 +218,15 @@ static void put_name(struct cs_buffer *page, struct cs_view name)
 
 static enum auth_verdict get_user(const struct account *account, struct cs_buffer *page)
 {
-    for (uint32_t i = 0; account != NULL && i < account->role_count; i++) {
+    for (uint32_t i = 0; account != nullptr && i < account->role_count; i++) {
         put_name(page, account->roles[i]);
     }
-    return account != NULL ? AUTH_OK : AUTH_NO_USER;
+    return account != nullptr ? AUTH_OK : AUTH_NO_USER;
 }
 
 static enum auth_verdict get_role(const struct role *role, struct cs_buffer *page)
 {
-    if (role == NULL) {
+    if (role == nullptr) {
         return AUTH_NO_ROLE;
     }
     if (view_is_text(role->name, ROLE_ROOT_NAME)) {
@@ -252,14 +253,14 @@ fill(const struct kv *kv, const struct operation *operation, struct cs_buffer *p
     case AUTH_GET_ROLE:
         return get_role(kv_role_by_name(kv, operation->key), page);
     case AUTH_LIST_USERS:
-        for (const struct account *account = kv_account_after(kv, view_of(NULL, 0));
-             account != NULL; account = kv_account_after(kv, account->name)) {
+        for (const struct account *account = kv_account_after(kv, view_of(nullptr, 0));
+             account != nullptr; account = kv_account_after(kv, account->name)) {
             put_name(page, account->name);
         }
         return AUTH_OK;
     case AUTH_LIST_ROLES:
-        for (const struct role *role = kv_role_after(kv, view_of(NULL, 0)); role != NULL;
-             role = kv_role_after(kv, role->name)) {
+        for (const struct role *role = kv_role_after(kv, view_of(nullptr, 0));
+             role != nullptr; role = kv_role_after(kv, role->name)) {
             put_name(page, role->name);
         }
         return AUTH_OK;
@@ -325,7 +326,8 @@ static uint64_t read_lease(const struct replica *replica,
     const struct kv *kv = replica_state(replica);
     struct kv_lease lease;
     // An account may ask for the TTL alone, with a limit of 1. It then gets no key.
-    bool shows_keys = operation->listing.limit > 1 || kv_account_by_id(kv, user) == NULL;
+    bool shows_keys =
+        operation->listing.limit > 1 || kv_account_by_id(kv, user) == nullptr;
     if (!look_at(kv, user, operation->lease, shows_keys, &lease, response)) {
         return 0;
     }
@@ -348,7 +350,7 @@ static uint64_t list_leases(const struct kv *kv,
                             struct response *response)
 {
     uint64_t count = 0;
-    bool is_account = kv_account_by_id(kv, user) != NULL;
+    bool is_account = kv_account_by_id(kv, user) != nullptr;
     uint64_t id = kv_lease_after(kv, user, after);
     for (; id != 0 && count < CLIENT_LIST_DEFAULT_KEYS; count++) {
         struct kv_lease lease;
@@ -407,7 +409,7 @@ bool read_try(const struct replica *replica,
               uint64_t *work,
               struct response *out_response)
 {
-    *out_response = (struct response){0};
+    *out_response = (struct response){};
     memory->page.bytes = 0;
     *work += WORK_OF_STEP;
     if (read->op.number == OP_UNDO) {

@@ -17,14 +17,14 @@ static void put_time(struct json *json, const char *name, uint64_t unix_ms)
 
 static void put_details(struct json *json, const struct kv *kv, const struct user *user)
 {
-    if (user->parent == NULL) {
+    if (user->parent == nullptr) {
         json_put_u64(json, "used_bytes", kv_team_bytes(kv, user->name));
     }
     put_time(json, "expires", user_expires_ms(user));
-    if (user->parent != NULL) {
+    if (user->parent != nullptr) {
         json_put_string(json, "parent", user->parent->name);
     }
-    if (user->parent != NULL && !user_includes(user->parent, user)) {
+    if (user->parent != nullptr && !user_includes(user->parent, user)) {
         json_put_bool(json, "limited_by_parent", true);
     }
     put_time(json, "created", user->created_ms);
@@ -36,7 +36,7 @@ static void put_details(struct json *json, const struct kv *kv, const struct use
 
 void token_list_put_one(struct json *json, const struct kv *kv, const struct user *user)
 {
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     user_put_terms(json, user);
     put_details(json, kv, user);
     json_close_object(json);
@@ -44,7 +44,7 @@ void token_list_put_one(struct json *json, const struct kv *kv, const struct use
 
 static void put_fully(struct json *json, const struct kv *kv, const struct user *user)
 {
-    json_open_object(json, NULL);
+    json_open_object(json, nullptr);
     user_put_terms(json, user);
     json_put_u64(json, "fingerprint", token_commands_fingerprint(user));
     put_details(json, kv, user);
@@ -64,9 +64,9 @@ static void write_list(const struct kv *kv,
 {
     struct json json = json_open_line(text);
     json_open_array(&json, "tokens");
-    for (const struct user *user = kv_user_after(kv, view_of(NULL, 0)); user != NULL;
-         user = kv_user_after(kv, user->name)) {
-        if (caller == NULL || caller->is_admin || user->parent == caller) {
+    for (const struct user *user = kv_user_after(kv, view_of(nullptr, 0));
+         user != nullptr; user = kv_user_after(kv, user->name)) {
+        if (caller == nullptr || caller->is_admin || user->parent == caller) {
             put(&json, kv, user);
         }
     }

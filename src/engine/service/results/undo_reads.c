@@ -49,14 +49,14 @@ static enum cs_status check_revisions(const struct kv *kv,
         return CS_FUTURE_REVISION;
     }
     const uint64_t named[] = {query->until, query->as_of,
-                              query->backup == NULL ? query->since : 0};
+                              query->backup == nullptr ? query->since : 0};
     for (size_t i = 0; i < sizeof named / sizeof *named; i++) {
         if (history_is_skipped(kv_history(kv), named[i])) {
             response->oldest_revision = kv_history(kv)->jump_end;
             return history_misses_refuse_skipped(kv, named[i], why);
         }
     }
-    if (query->backup == NULL && query->since < oldest) {
+    if (query->backup == nullptr && query->since < oldest) {
         response->oldest_revision = oldest;
         (void)error_set(why,
                         "this node's history cannot go back to revision %" PRIu64
@@ -86,7 +86,7 @@ bool undo_reads_serve(const struct replica *replica,
         .since = undo_reads_since(read),
         .until = read->past.revision > 0 ? read->past.revision : kv_revision(kv),
         // cppcheck-suppress uninitvar ; only its address is taken
-        .backup = undoing->state.bytes > 0 ? &backup : NULL,
+        .backup = undoing->state.bytes > 0 ? &backup : nullptr,
         .as_of = undoing->has_as_of ? undoing->as_of : kv_revision(kv),
         .user = read->user,
         .time_ms = replica_age_ms(replica, 0),

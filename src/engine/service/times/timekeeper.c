@@ -18,7 +18,7 @@ enum { COMPARED_MS = 10 * 1000 };
  */
 void timekeeper_sample(struct timekeeper *keeper)
 {
-    if (keeper->wall_us == NULL) {
+    if (keeper->wall_us == nullptr) {
         return;
     }
     const struct replica *replica = keeper->replica;

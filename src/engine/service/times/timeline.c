@@ -24,7 +24,7 @@ static bool is_empty(const struct timeline_span *span)
 void timeline_fini(struct timeline *timeline)
 {
     buffer_fini(&timeline->spans);
-    *timeline = (struct timeline){0};
+    *timeline = (struct timeline){};
 }
 
 /* ---- recording ---- */
@@ -65,7 +65,7 @@ static struct timeline_span *find_last_span(const struct timeline *timeline)
     size_t count = count_spans(timeline);
     return count > timeline->runs[timeline->run_count - 1].first_span
                ? &spans_of(timeline)[count - 1]
-               : NULL;
+               : nullptr;
 }
 
 /*
@@ -75,7 +75,7 @@ static struct timeline_span *find_last_span(const struct timeline *timeline)
 static void add_span(struct timeline *timeline, struct timeline_span span)
 {
     struct timeline_span *last = find_last_span(timeline);
-    if (last != NULL && last->revision == span.revision &&
+    if (last != nullptr && last->revision == span.revision &&
         last->last_s + 1 == span.first_s && !is_empty(&span)) {
         last->last_s = span.last_s;
         return;
@@ -97,7 +97,7 @@ static void add_span(struct timeline *timeline, struct timeline_span span)
 void timeline_seal(struct timeline *timeline)
 {
     const struct timeline_span *span = find_last_span(timeline);
-    if (span != NULL && span->last_s == timeline->last.wall_ms / 1000) {
+    if (span != nullptr && span->last_s == timeline->last.wall_ms / 1000) {
         add_span(timeline, (struct timeline_span){span->last_s + 1, span->last_s,
                                                   timeline->last.revision});
     }
@@ -138,7 +138,8 @@ void timeline_add(struct timeline *timeline, const struct timeline_sample *sampl
         timeline_seal(timeline);
     }
     const struct timeline_span *span = find_last_span(timeline);
-    if (is_current(sample, sample->wall_ms) && (span == NULL || span->last_s != now_s)) {
+    if (is_current(sample, sample->wall_ms) &&
+        (span == nullptr || span->last_s != now_s)) {
         // After a gap, an empty span dates the writes in the rest of this second.
         add_span(timeline, (struct timeline_span){now_s + 1, now_s, sample->revision});
     }
@@ -174,7 +175,7 @@ find_span(const struct timeline *timeline, uint32_t run, uint64_t time_s)
             return &spans_of(timeline)[low];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /*
@@ -193,10 +194,10 @@ struct timeline_match timeline_find_revision(const struct timeline *timeline,
         const struct timeline_span *span = find_span(timeline, i, time_s);
         seen_count +=
             timeline->runs[i].first_s <= time_s && time_s <= timeline->runs[i].last_s;
-        if (span != NULL && time_s <= span->last_s) {
+        if (span != nullptr && time_s <= span->last_s) {
             match.verdict = TIMELINE_KNOWN;
             match.revision = span->revision;
-        } else if (span != NULL) {
+        } else if (span != nullptr) {
             match.before_s = larger(match.before_s, span->last_s);
         }
     }

@@ -45,11 +45,11 @@ static bool is_ahead(const struct watch_admission *admission,
 /* All these statuses are retryable: the client can resume on another node. */
 static void end_unserved(struct watch_admission *admission, struct watcher *watcher)
 {
-    struct error why = {0};
+    struct error why = {};
     enum cs_status status = health_find_readiness(admission->replica, &why);
     if (status == CS_OK) {
         status = CS_TIMED_OUT;
-        why = (struct error){0};
+        why = (struct error){};
         error_add(&why,
                   "%s is at revision %llu and could not confirm in time that it is up to "
                   "date. Retry, or use another node",
@@ -74,7 +74,7 @@ void admission_end_late(struct watch_admission *admission, struct watcher *watch
 
 static void end_unreached(struct watch_admission *admission, struct watcher *watcher)
 {
-    struct error why = {0};
+    struct error why = {};
     error_add(&why,
               "the store is at revision %llu and has not reached %llu: that revision "
               "belongs to another cluster or to lost data. Restart the watch "
@@ -95,7 +95,7 @@ static bool awaits_deletion(const struct watch_admission *admission)
 
 static void maybe_end_served(struct watch_admission *admission)
 {
-    if (watches_find_served(admission->watches) == NULL || is_up_to_date(admission)) {
+    if (watches_find_served(admission->watches) == nullptr || is_up_to_date(admission)) {
         admission->end_ms = 0;
         return;
     }
@@ -105,10 +105,10 @@ static void maybe_end_served(struct watch_admission *admission)
     if (admission->end_ms == 0 || awaits_deletion(admission)) {
         admission->end_ms = replica_now_ms(admission->replica) + ADMISSION_GRACE_MS;
     }
-    struct watcher *watcher = NULL;
+    struct watcher *watcher = nullptr;
     for (int i = 0;
          i < TURN_ENDS && replica_now_ms(admission->replica) >= admission->end_ms &&
-         (watcher = watches_find_served(admission->watches)) != NULL;
+         (watcher = watches_find_served(admission->watches)) != nullptr;
          i++) {
         end_unserved(admission, watcher);
     }
@@ -132,10 +132,10 @@ static struct limit_claim claim_of(const struct watch_admission *admission)
  */
 static struct watcher *find_victim(const struct watches *watches)
 {
-    struct watcher *victim = NULL;
+    struct watcher *victim = nullptr;
     struct watcher *watcher = TAILQ_LAST(&watches->all, watcher_list);
     uint64_t most = 0;
-    for (int i = 0; i < SHARE_CANDIDATES && watcher != NULL; i++) {
+    for (int i = 0; i < SHARE_CANDIDATES && watcher != nullptr; i++) {
         uint64_t weight = share_weight(&watcher->memory);
         victim = weight > most ? watcher : victim;
         most = larger(most, weight);
@@ -173,7 +173,7 @@ static enum cs_status find_refusal(const struct watch_admission *admission,
                                    struct error *out_why)
 {
     if (replica_is_stopping(admission->replica)) {
-        errors_set_status(admission->replica, CS_STOPPING, NULL, out_why);
+        errors_set_status(admission->replica, CS_STOPPING, nullptr, out_why);
         return CS_STOPPING;
     }
     if (request->watching.is_exact && request->command.op.key.bytes == 0) {
@@ -209,7 +209,7 @@ void admission_add(struct watch_admission *admission,
                    const struct requester *from,
                    const struct request *request)
 {
-    struct error why = {0};
+    struct error why = {};
     enum cs_status refusal = find_refusal(admission, &from->identity, request, &why);
     struct watcher *watcher = watches_add(admission->watches, from, request);
     if (refusal == CS_OK && ((!watcher->keys_only && !watcher->is_progress) ||
@@ -265,17 +265,18 @@ static bool check_pending(struct watch_admission *admission, struct watcher *wat
 static void maybe_check_pending(struct watch_admission *admission)
 {
     struct watcher *watcher = watcher_queue_first(&admission->watches->pending);
-    if (watcher == NULL || (admission->watches->pending.count > FEW_PENDING &&
-                            replica_now_ms(admission->replica) < admission->check_ms)) {
+    if (watcher == nullptr ||
+        (admission->watches->pending.count > FEW_PENDING &&
+         replica_now_ms(admission->replica) < admission->check_ms)) {
         return;
     }
-    for (int ends = 0; watcher != NULL && ends < TURN_ENDS;) {
+    for (int ends = 0; watcher != nullptr && ends < TURN_ENDS;) {
         struct watcher *next = TAILQ_NEXT(watcher, links);
         ends += check_pending(admission, watcher) ? 1 : 0;
         watcher = next;
     }
     admission->check_ms =
-        replica_now_ms(admission->replica) + (watcher == NULL ? CHECK_MS : 0);
+        replica_now_ms(admission->replica) + (watcher == nullptr ? CHECK_MS : 0);
 }
 
 void admission_flush(struct watch_admission *admission)

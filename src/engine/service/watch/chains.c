@@ -10,7 +10,7 @@ enum { LINKS_PER_WATCHER = 2 };
 void chains_fini(struct chains *chains)
 {
     free(chains->ring);
-    *chains = (struct chains){0};
+    *chains = (struct chains){};
 }
 
 bool chains_has(const struct chains *chains, uint64_t number)

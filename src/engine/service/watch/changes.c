@@ -163,7 +163,7 @@ bool changes_take(struct watches *watches, struct watcher *watcher)
         view_of(watcher->key, watcher->key_bytes + watcher->end_bytes)};
     const struct cs_view known = memo_find(&watches->memo, &key);
     struct place end; // in the cache, it follows the items
-    if (known.data != NULL) {
+    if (known.data != nullptr) {
         memcpy(&end, known.data + known.bytes - sizeof end, sizeof end);
         buffer_append(&watches->message, known.data, end.message_bytes);
     } else {

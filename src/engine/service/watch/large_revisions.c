@@ -62,7 +62,7 @@ static uint64_t find_oldest(const struct watches *watches,
                             uint64_t revision)
 {
     const struct history *history = kv_history(state_of(watches));
-    const struct watcher *watcher = NULL;
+    const struct watcher *watcher = nullptr;
     TAILQ_FOREACH(watcher, &queue->list, links)
     {
         const uint64_t silent_ms =
@@ -85,7 +85,7 @@ static void follow_watchers(struct watches *watches)
                                   find_oldest(watches, &watches->due, UINT64_MAX));
     burst->revision = find_oldest(watches, &watches->unconfirmed, burst->revision);
     if (burst->revision == UINT64_MAX || history_fits_cap(history)) {
-        *burst = (struct burst){0};
+        *burst = (struct burst){};
     }
     hold(watches);
 }

@@ -30,11 +30,11 @@ struct recovery {
 
 void recovery_end(struct watches *watches, struct watcher *watcher)
 {
-    if (watcher->recovery != NULL) {
+    if (watcher->recovery != nullptr) {
         watches->recovered_bytes -= watcher->recovery->items.bytes;
         buffer_fini(&watcher->recovery->items);
         free(watcher->recovery);
-        watcher->recovery = NULL;
+        watcher->recovery = nullptr;
     }
 }
 

@@ -84,7 +84,7 @@ static void find_deletion(struct slice *slice, struct cs_view from)
 static bool add_deletions(struct slice *slice, struct cs_view until)
 {
     while (slice->has_deletion &&
-           (until.data == NULL || view_compare(slice->deletion.key, until) < 0)) {
+           (until.data == nullptr || view_compare(slice->deletion.key, until) < 0)) {
         struct response_item item = {.key = slice->deletion.key,
                                      .reason = slice->deletion.reason,
                                      .user = author_name(slice->deletion.author)};
@@ -130,7 +130,7 @@ resync_scan(struct watches *watches, struct watcher *watcher, resync_visit *visi
     find_deletion(&slice, from);
     kv_walk_from(replica_state(watches->replica), from, visit_item, &slice);
     if (!slice.is_full) {
-        (void)add_deletions(&slice, view_of(NULL, 0));
+        (void)add_deletions(&slice, view_of(nullptr, 0));
     }
     buffer_fini(&slice.successor);
     watches->work -= keys - slice.keys_left;

@@ -25,13 +25,13 @@ static enum standing standing_of(const struct watcher *watcher, uint64_t revisio
  */
 static bool has_postponed_watch(struct watches *watches, uint64_t connection)
 {
-    const struct postponed_request *copy = postponed_next(watches->postponed, NULL);
-    while (copy != NULL && (copy->request.connection != connection ||
-                            copy->request.command.op.number != OP_WATCH)) {
+    const struct postponed_request *copy = postponed_next(watches->postponed, nullptr);
+    while (copy != nullptr && (copy->request.connection != connection ||
+                               copy->request.command.op.number != OP_WATCH)) {
         copy = postponed_next(watches->postponed, copy);
         watches->work--;
     }
-    return copy != NULL;
+    return copy != nullptr;
 }
 
 /* Current watchers move to the end, so the next check begins with the one that is not. */
@@ -41,8 +41,8 @@ find_standing(struct watches *watches, uint64_t connection, uint64_t revision)
     struct subscription_list *list = subscriptions_of(
         &watches->connections, view_of(&connection, sizeof connection), false);
     const struct subscription *last =
-        list == NULL ? NULL : TAILQ_LAST(list, subscription_list);
-    for (bool is_done = last == NULL; !is_done;) {
+        list == nullptr ? nullptr : TAILQ_LAST(list, subscription_list);
+    for (bool is_done = last == nullptr; !is_done;) {
         struct subscription *member = TAILQ_FIRST(list);
         enum standing standing = standing_of(member->owner, revision);
         watches->work--;
@@ -76,7 +76,7 @@ static void check(struct watches *watches, struct watcher *request)
 void watch_progress_flush(struct watches *watches)
 {
     const struct watcher *last = TAILQ_LAST(&watches->asking.list, watcher_list);
-    bool is_done = last == NULL;
+    bool is_done = last == nullptr;
     while (!is_done && watches->work > 0) {
         struct watcher *request = watcher_queue_first(&watches->asking);
         is_done = request == last;

@@ -41,7 +41,7 @@ void watches_move(const struct watches *watches,
                   struct watcher *watcher,
                   struct watcher_queue *queue)
 {
-    if (watcher->queue != NULL) {
+    if (watcher->queue != nullptr) {
         leave_queue(watcher);
     }
     watcher->queue = queue;
@@ -68,7 +68,7 @@ void watches_subscribe(struct watches *watches, struct watcher *watcher)
 {
     watcher->position = 0;
     watcher->link = 0;
-    if (watcher->subscription.topic == NULL) {
+    if (watcher->subscription.topic == nullptr) {
         subscriptions_add(&watches->subscriptions, &watcher->subscription,
                           range_common_prefix(watcher_range(watcher)),
                           !watcher->watching.is_exact);
@@ -149,8 +149,8 @@ struct watcher *watches_find_served(const struct watches *watches)
     const struct watcher_queue *const queues[] = {
         &watches->due,   &watches->resyncing, &watches->slow,   &watches->idle,
         &watches->quiet, &watches->beating,   &watches->asking, &watches->unconfirmed};
-    struct watcher *watcher = NULL;
-    for (size_t i = 0; i < sizeof queues / sizeof queues[0] && watcher == NULL; i++) {
+    struct watcher *watcher = nullptr;
+    for (size_t i = 0; i < sizeof queues / sizeof queues[0] && watcher == nullptr; i++) {
         watcher = watcher_queue_first(queues[i]);
     }
     return watcher;
@@ -329,10 +329,10 @@ bool watches_maybe_end_revoked(struct watches *watches, struct watcher *watcher)
 
 void watches_stop(struct watches *watches, uint32_t count)
 {
-    struct watcher *watcher = NULL;
-    struct error why = {0};
-    errors_set_status(watches->replica, CS_STOPPING, NULL, &why);
-    for (uint32_t i = 0; i < count && (watcher = TAILQ_FIRST(&watches->all)) != NULL;
+    struct watcher *watcher = nullptr;
+    struct error why = {};
+    errors_set_status(watches->replica, CS_STOPPING, nullptr, &why);
+    for (uint32_t i = 0; i < count && (watcher = TAILQ_FIRST(&watches->all)) != nullptr;
          i++) {
         watches_end(watches, watcher, CS_STOPPING, why.text);
     }
@@ -357,7 +357,7 @@ void watcher_pack_item(const struct watcher *watcher,
 {
     item->has_value = item->has_value && !watcher->keys_only;
     item->lease = watcher->is_etcd ? item->lease : 0;
-    item->user = watcher->wants_users ? item->user : view_of(NULL, 0);
+    item->user = watcher->wants_users ? item->user : view_of(nullptr, 0);
     response_item_pack(out, item);
 }
 

@@ -59,13 +59,13 @@ static void wake(struct watches *watches,
 
 void watches_note_change(struct watches *watches, const struct kv_change *change)
 {
-    struct subscription_list *list = NULL;
+    struct subscription_list *list = nullptr;
     uint32_t length = SUBSCRIPTION_KEY;
     if (watches->count > 0) {
         large_revisions_note_change(watches);
     }
     while ((list = subscriptions_find(&watches->subscriptions, change->item.key,
-                                      &length)) != NULL) {
+                                      &length)) != nullptr) {
         uint64_t *last = subscription_list_number(list);
         *last = chains_add(&watches->chains, *last, change->position);
         wake(watches, list, change->position, change->revision - 1);
@@ -334,7 +334,7 @@ static void maybe_note_jump(struct watches *watches)
         return;
     }
     watches->jump_end = watches_history(watches)->jump_end;
-    struct watcher *watcher = NULL;
+    struct watcher *watcher = nullptr;
     TAILQ_FOREACH(watcher, &watches->all, all_links)
     {
         if (watcher->has_begun && maybe_cross_jump(watches, watcher)) {
@@ -373,7 +373,7 @@ static void begin(struct watches *watches, struct watcher *watcher)
 static bool can_send(const struct watches *watches, const struct watcher *watcher)
 {
     const struct service_callbacks *callbacks = &watches->responder->callbacks;
-    return callbacks->can_send == NULL ||
+    return callbacks->can_send == nullptr ||
            callbacks->can_send(callbacks->context, watcher->client);
 }
 
@@ -425,7 +425,7 @@ static bool send_due(struct watches *watches, struct watcher *watcher)
     if (watcher->queue != &watches->resyncing) {
         return true;
     }
-    if (watcher->recovery != NULL) {
+    if (watcher->recovery != nullptr) {
         return recovery_continue(watches, watcher);
     }
     return resync_continue(watches, watcher) &&
@@ -465,7 +465,7 @@ static void serve(struct watches *watches, struct watcher *watcher)
 static uint64_t rested_ms(const struct watcher_queue *queue, uint64_t rest_ms)
 {
     const struct watcher *watcher = watcher_queue_first(queue);
-    return watcher == NULL ? UINT64_MAX : watcher->at_ms + rest_ms;
+    return watcher == nullptr ? UINT64_MAX : watcher->at_ms + rest_ms;
 }
 
 /* An idle watcher becomes due when it may need a sync. False: none does. */
@@ -488,14 +488,14 @@ static bool wake_idle(struct watches *watches)
  */
 static void check_slow(struct watches *watches)
 {
-    struct watcher *watcher = NULL;
+    struct watcher *watcher = nullptr;
     if (replica_now_ms(watches->replica) < watches->check_ms) {
         return;
     }
     watches->check_ms = replica_now_ms(watches->replica) + SLOW_MS;
     uint32_t checks = SLOW_CHECKS + watches->slow.count / SLOW_ROUND_CHECKS;
     for (uint32_t i = 0;
-         i < checks && (watcher = watcher_queue_first(&watches->slow)) != NULL; i++) {
+         i < checks && (watcher = watcher_queue_first(&watches->slow)) != nullptr; i++) {
         watches_move(watches, watcher,
                      can_send(watches, watcher) ? &watches->due : &watches->slow);
     }
@@ -521,8 +521,8 @@ static int64_t count_resync_work(struct watches *watches)
 
 static void serve_all(struct watches *watches, const struct watcher_queue *queue)
 {
-    struct watcher *watcher = NULL;
-    while (watches->work > 0 && (watcher = watcher_queue_first(queue)) != NULL) {
+    struct watcher *watcher = nullptr;
+    while (watches->work > 0 && (watcher = watcher_queue_first(queue)) != nullptr) {
         watches->work--;
         serve(watches, watcher);
     }

@@ -29,7 +29,7 @@ static struct member_info make_info(const struct settings *settings,
 {
     // While `insecure` is set, the clients that do not use TLS yet must keep working.
     bool is_secure = transport_is_https(settings);
-    struct member_info info = {0};
+    struct member_info info = {};
     memcpy(info.name, node->name, sizeof info.name);
     set_address(info.peer, node->peer_advertise);
     members_http_url(node, is_secure ? "https://" : "http://", info.http);
@@ -90,7 +90,7 @@ const struct settings_node *member_index_find_node(const struct settings *settin
             return &settings->nodes[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Copies the entry with this name to an index. False: there is none. */
@@ -272,13 +272,13 @@ static void fill_peer(const struct member_index_sources *sources,
                          address_book);
     }
     struct member_info *info = &address_book->infos[member];
-    if (node != NULL && info->boot == 0) {
+    if (node != nullptr && info->boot == 0) {
         *info = make_info(sources->settings, node);
     }
-    const char *listed = node != NULL ? node->peer_advertise : "";
+    const char *listed = node != nullptr ? node->peer_advertise : "";
     if (strcmp(listed, address_book->listed[member]) != 0 ||
         address_book->dialed[member][0] == '\0') {
-        set_address(address_book->dialed[member], node != NULL ? listed : info->peer);
+        set_address(address_book->dialed[member], node != nullptr ? listed : info->peer);
         set_address(address_book->listed[member], listed);
     }
 }
@@ -380,7 +380,7 @@ void member_index_note_listed(const struct settings *settings,
         const struct settings_node *node = member_index_find_node(
             settings, member_name_digest(address_book->infos[member].name));
         set_address(address_book->listed[member],
-                    node != NULL ? node->peer_advertise : "");
+                    node != nullptr ? node->peer_advertise : "");
     }
 }
 

@@ -312,7 +312,7 @@ struct start_plan peer_facts_step(struct peer_facts *known,
     for (uint32_t member = 0; member < PAXOS_MEMBERS_MAX; member++) {
         const struct paxos_peer_status status = paxos_peer_status_of(core, member);
         statuses[member] =
-            now_ms <= status.seen_ms + SEEN_MS ? status : (struct paxos_peer_status){0};
+            now_ms <= status.seen_ms + SEEN_MS ? status : (struct paxos_peer_status){};
     }
     peer_facts_take_config(known, paxos_config_of(core),
                            replica_settings_of(replica)->core.origin);
@@ -328,6 +328,6 @@ struct start_plan peer_facts_step(struct peer_facts *known,
     const struct start_plan plan = start_step(&known->start, START_RUNNING, now_ms);
     const struct wire_rank *best =
         &replica_takeover_order(replica)->heard[known->takeover.best];
-    replica_fetch_rank(replica, plan.action == DO_FETCH ? best : NULL);
+    replica_fetch_rank(replica, plan.action == DO_FETCH ? best : nullptr);
     return plan;
 }

@@ -225,11 +225,11 @@ void start_format(const char *text, const struct start_word *words, struct error
     for (const char *at = text; *at != '\0';) {
         size_t bytes = *at == '{' ? strcspn(at, "}") + 1 : strcspn(at, "{");
         const struct start_word *word = words;
-        while (word->name != NULL && (*at != '{' || strlen(word->name) + 2 != bytes ||
-                                      memcmp(word->name, at + 1, bytes - 2) != 0)) {
+        while (word->name != nullptr && (*at != '{' || strlen(word->name) + 2 != bytes ||
+                                         memcmp(word->name, at + 1, bytes - 2) != 0)) {
             word++;
         }
-        if (word->name != NULL) {
+        if (word->name != nullptr) {
             error_add(out, "%s", word->text);
         } else {
             error_add(out, "%.*s", (int)bytes, at);

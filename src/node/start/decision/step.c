@@ -33,7 +33,7 @@ static bool
 is_due(struct start_timer *timer, const struct start_row *row, uint64_t now_ms)
 {
     const struct start_row *last = timer->row;
-    if (last == NULL || last->action != row->action || last->sets != row->sets ||
+    if (last == nullptr || last->action != row->action || last->sets != row->sets ||
         last->wait > row->wait) {
         timer->since_ms = now_ms;
     }
