@@ -121,14 +121,14 @@ struct paxos_persist {
     struct paxos_digest chain; // chain(length)
 };
 
-enum paxos_refusal { // why an entry was definitely not proposed
+enum paxos_refusal : uint32_t { // why an entry was definitely not proposed
     PAXOS_REFUSED_NOT = 0,
     PAXOS_REFUSED_NOT_LEADER,
     PAXOS_REFUSED_WINDOW_FULL,  // too many slots are undecided (A7)
     PAXOS_REFUSED_HANDING_OVER, // another node is about to lead (E8)
 };
 
-enum paxos_halt {
+enum paxos_halt : uint32_t {
     PAXOS_HALT_NONE = 0,
     PAXOS_HALT_DIVERGED,    // two decided prefixes differ
     PAXOS_HALT_AMNESIA,     // a peer remembers more of this node than its disk has (G2)
@@ -214,9 +214,9 @@ struct paxos_effects {
     uint64_t read_ready_id;  // reads with an id <= this are confirmed ...
     cs_slot read_ready_slot; // ... at this slot
     cs_slot proposed_slot;   // PROPOSE: 0 if refused
-    uint32_t refusal;        // enum paxos_refusal
-    uint32_t halt;           // enum paxos_halt
-    uint32_t halt_peer;      // member whose message caused the halt
+    enum paxos_refusal refusal;
+    enum paxos_halt halt;
+    uint32_t halt_peer; // member whose message caused the halt
     struct paxos_change
         answer; // to a CHANGE event of this or an earlier step; id 0: none
     struct paxos_serve serve;

@@ -34,7 +34,7 @@ struct paxos_ballot { // compared in this order; all zero means "none" (T1)
     uint32_t node;
 };
 
-enum paxos_entry_type {
+enum paxos_entry_type : uint32_t {
     PAXOS_ENTRY_BATCH = 1, // client commands
 };
 
@@ -46,7 +46,7 @@ struct paxos_entry {
     cs_slot slot;
     uint64_t time_ms; // log time; never decreases from slot to slot (T3)
     uint32_t payload_bytes;
-    uint32_t type;              // enum paxos_entry_type
+    enum paxos_entry_type type;
     struct paxos_digest digest; // of the payload; computed by the caller
     struct paxos_digest chain;  // set by the core; ignored in entries of events
 };
@@ -154,7 +154,7 @@ struct paxos_form { // FORM, FORM_REPLY and START
     uint32_t has_new_id;
 };
 
-enum paxos_problem { // why a member cannot be relied on to store writes (Z12)
+enum paxos_problem : uint32_t { // why a member cannot be relied on to store writes (Z12)
     PAXOS_PROBLEM_NONE = 0,
     // A member reports these of itself.
     PAXOS_PROBLEM_SMALL,     // the state exceeds its limit (S9)
@@ -183,7 +183,7 @@ struct paxos_heartbeat_reply {
     uint32_t recovering;
     uint32_t disk_us;  // median of recent syncs; UINT32_MAX: unfit as transferee (E6)
     uint32_t abstains; // 1: has lost slots (P5) or is a learner (M1)
-    uint32_t problem;  // enum paxos_problem
+    enum paxos_problem problem;
     uint32_t unused;
 };
 
@@ -199,11 +199,8 @@ struct paxos_members {
     uint64_t answers;           // 0: not a reply
 };
 
-/*
- * The header's ballot is the accepted ballot that `config` belongs to, or none if the sender cannot
- * vouch for that. Unlike a stored Config, this one has `founders` and `name` in generation 0, too.
- */
-enum paxos_ticket {        // of a learner that starts as etcd, and needs an entry (Z15)
+/* Of a learner that starts as etcd, and needs an entry (Z15). */
+enum paxos_ticket : uint32_t {
     PAXOS_TICKET_NONE = 0, // it needs none; from a member: no verdict
     PAXOS_TICKET_WANTED,   // the leader's caller clears this if the learner has its entry
     // The leader's caller sets these in its reply.
@@ -211,6 +208,10 @@ enum paxos_ticket {        // of a learner that starts as etcd, and needs an ent
     PAXOS_TICKET_NAME_TAKEN,
 };
 
+/*
+ * The header's ballot is the accepted ballot that `config` belongs to, or none if the sender cannot
+ * vouch for that. Unlike a stored Config, this one has `founders` and `name` in generation 0, too.
+ */
 struct paxos_config_message {
     struct paxos_config config; // is_joining: the sender applies for the index `from`
     uint64_t name;              // digest of the sender's
@@ -219,30 +220,30 @@ struct paxos_config_message {
     uint32_t is_reply;   // 1: it travels back on the connection of the step's message
     uint32_t joins;      // 1: the sender was started with --join
     uint32_t is_replica; // 1: ... and with --replica
-    uint32_t ticket;     // enum paxos_ticket; the core sends none
+    enum paxos_ticket ticket; // the core sends none
 };
 
-enum paxos_change_kind {
+enum paxos_change_kind : uint32_t {
     PAXOS_CHANGE_REMOVE = 1,
     PAXOS_CHANGE_PROMOTE, // gives a learner or a replica a vote
     PAXOS_CHANGE_DEMOTE,  // makes a voter or a learner a replica
 };
 
-enum paxos_verdict {         // of a settled leader. All but DONE mean: nothing changed
-    PAXOS_VERDICT_NONE = 0,  // not known yet: the request must be repeated
-    PAXOS_VERDICT_DONE,      // the settled Config is as requested
-    PAXOS_VERDICT_UNKNOWN,   // no member has this name
-    PAXOS_VERDICT_LAST,      // it is the only voter
-    PAXOS_VERDICT_DOWN,      // the others would need voter `about`, which is unfit
-    PAXOS_VERDICT_BEHIND,    // the member is unfit or has not caught up
-    PAXOS_VERDICT_UNREACHED, // the member and voter `about` do not hear each other
+enum paxos_verdict : uint32_t { // of a settled leader. All but DONE mean: nothing changed
+    PAXOS_VERDICT_NONE = 0,     // not known yet: the request must be repeated
+    PAXOS_VERDICT_DONE,         // the settled Config is as requested
+    PAXOS_VERDICT_UNKNOWN,      // no member has this name
+    PAXOS_VERDICT_LAST,         // it is the only voter
+    PAXOS_VERDICT_DOWN,         // the others would need voter `about`, which is unfit
+    PAXOS_VERDICT_BEHIND,       // the member is unfit or has not caught up
+    PAXOS_VERDICT_UNREACHED,    // the member and voter `about` do not hear each other
 };
 
 struct paxos_change { // CHANGE and CHANGE_REPLY, under the leader's ballot
     uint64_t id;      // of the request: not 0, and not used again by this member
     uint64_t name;    // digest of the name of the member to change
-    uint32_t kind;    // enum paxos_change_kind
-    uint32_t verdict; // enum paxos_verdict
+    enum paxos_change_kind kind;
+    enum paxos_verdict verdict;
     uint32_t about;   // member index
     uint32_t problem; // of `about`
 };

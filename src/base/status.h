@@ -82,7 +82,7 @@ enum cs_applied { CS_APPLIED_NO, CS_APPLIED_YES, CS_APPLIED_UNKNOWN };
       "the write was applied, but the values that it read are lost")
 // clang-format on
 
-enum cs_status {
+enum [[nodiscard]] cs_status {
 #define X(name, word, http, applied, retryable, text) name,
     CS_STATUS_LIST(X)
 #undef X

@@ -41,7 +41,11 @@ enum settings_security {
     SETTINGS_SECURE, // only HTTPS and CURVE
 };
 
-enum settings_durability { SETTINGS_SYNC = 0, SETTINGS_INTERVAL, SETTINGS_NONE };
+enum settings_durability : uint32_t {
+    SETTINGS_SYNC = 0,
+    SETTINGS_INTERVAL,
+    SETTINGS_NONE
+};
 
 /* The addresses of the node being started are numeric; those of the others may be names. */
 struct settings_node {
@@ -102,7 +106,7 @@ struct settings {
     char jump[SETTINGS_TEXT_BYTES]; // server/bump-revision: a number, or ""
     bool audits_writes;
     bool is_rejoin; // the directory of a removed member asks to be admitted again
-    uint32_t log_durability; // enum settings_durability
+    enum settings_durability log_durability;
     uint32_t log_interval_ms;
     uint64_t log_segment_bytes;
     uint64_t limit_key_bytes;

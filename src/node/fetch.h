@@ -16,7 +16,7 @@
 
 enum { FETCH_PATIENCE_MS = 2000, FETCH_LOGIN_BYTES = 192 };
 
-enum fetch_outcome {
+enum [[nodiscard]] fetch_outcome {
     FETCH_OK,      // the response may have any status
     FETCH_DOWN,    // a later attempt may succeed
     FETCH_REFUSED, // it will not

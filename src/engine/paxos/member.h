@@ -122,7 +122,8 @@ struct paxos_move paxos_move_of(const struct paxos_core *core, uint32_t member);
 bool paxos_has_other_quorum(const struct paxos_core *core,
                             const struct paxos_message *message);
 
-enum paxos_obstacle { // to the admission of a learner that is no member yet (Z6)
+/* To the admission of a learner that is no member yet (Z6). */
+enum paxos_obstacle : uint32_t {
     PAXOS_OBSTACLE_NONE = 0,
     PAXOS_OBSTACLE_NO_LEADER, // members have replied, but lately none that has a leader
     PAXOS_OBSTACLE_FULL,      // no member index is vacant

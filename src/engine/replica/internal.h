@@ -584,7 +584,7 @@ struct replica {
     char vanished[FILES_NAME_BYTES];           // "": none
     enum wire_status other_release; // why its last frame was refused; WIRE_OK: none was
     uint64_t other_release_ms;
-    uint32_t halt; // enum paxos_halt; nothing is sent once it is set
+    enum paxos_halt halt; // nothing is sent once it is set
     uint32_t halt_peer;
     // old_cluster_calls.c: this node's voter serves another cluster
     uint64_t old_cluster_until_ms;

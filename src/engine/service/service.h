@@ -68,9 +68,13 @@ struct service_callbacks {
         void); // Unix time, for login tokens: an idle follower has no log time
 };
 
-enum service_log_io { SERVICE_IO_UNKNOWN = 0, SERVICE_IO_DIRECT, SERVICE_IO_BUFFERED };
+enum service_log_io : uint32_t {
+    SERVICE_IO_UNKNOWN = 0,
+    SERVICE_IO_DIRECT,
+    SERVICE_IO_BUFFERED
+};
 
-enum service_security {
+enum service_security : uint32_t {
     SERVICE_OPEN = 0, // credentials are ignored, until accounts are in force (U8)
     SERVICE_MIXED,    // a caller without a credential may do all but manage tokens
     SERVICE_SECURE,
@@ -81,14 +85,14 @@ struct service_settings {
     const char *cluster_name; // NULL: none
     const char *realm;        // NULL or "": none
     const char *version;
-    uint32_t durability;             // enum wal_durability
-    uint32_t log_io;                 // enum service_log_io
+    enum wal_durability durability;
+    enum service_log_io log_io;
     const char *disk_warning;        // files_warning(); NULL or "": none
     const char *port_warning;        // outgoing_warn(); NULL: none
     const struct log_term *glossary; // for a node that starts as etcd; else NULL
     const struct traffic *traffic;   // NULL: not counted
     const struct progress *progress; // NULL: the size of the log is unknown
-    uint32_t security;               // enum service_security
+    enum service_security security;
     bool audits_writes;
     cs_slot audited_slot;   // earlier runs have written the audit lines up to this one
     bool records_times;     // for reads at a time; needs wall_us

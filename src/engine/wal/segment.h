@@ -50,7 +50,7 @@ struct segment_header {
     uint64_t truncation_count;
 };
 
-enum segment_status { SEGMENT_VALID, SEGMENT_BAD, SEGMENT_OTHER };
+enum [[nodiscard]] segment_status { SEGMENT_VALID, SEGMENT_BAD, SEGMENT_OTHER };
 
 void segment_pack_header(uint8_t *page, const struct segment_header *header);
 enum segment_status segment_unpack_header(const uint8_t *page,

@@ -25,14 +25,14 @@ enum {
 #define SUPERBLOCK_NAME         "superblock"
 #define SUPERBLOCK_PREPARE_NAME "prepare-superblock" // while a new file is written
 
-enum adoption_stage {
+enum adoption_stage : uint32_t {
     ADOPTION_NONE = 0, // the last start had no --adopt
     ADOPTION_BEGUN,    // it had --adopt, which took effect
     ADOPTION_OVER,     // it had --adopt, which had already been used
 };
 
-struct adoption {   // makes --adopt act only once (M6)
-    uint32_t stage; // enum adoption_stage
+struct adoption { // makes --adopt act only once (M6)
+    enum adoption_stage stage;
     // When the flag first took effect:
     uint32_t node; // number of this member
     struct paxos_ballot accepted;
@@ -63,7 +63,7 @@ struct superblock {
     struct adoption adoption;
 };
 
-enum superblock_status {
+enum [[nodiscard]] superblock_status {
     SUPERBLOCK_VALID,
     SUPERBLOCK_ABSENT,     // there is no such file
     SUPERBLOCK_BROKEN,     // no two copies are equal, or the copies contradict each other

@@ -20,7 +20,7 @@
 
 #include <consens/paxos.h>
 
-enum wal_status {
+enum [[nodiscard]] wal_status {
     WAL_OK = 0,
     WAL_FULL,     // the next segment cannot be created now; nothing was lost
     WAL_FAILED,   // a write or sync failed: the node must stop voting and exit (74)
@@ -31,15 +31,15 @@ enum wal_status {
     WAL_BEFORE,   // these slots were compacted: only a snapshot has them
 };
 
-enum wal_durability { WAL_SYNC = 0, WAL_INTERVAL, WAL_NONE };
+enum wal_durability : uint32_t { WAL_SYNC = 0, WAL_INTERVAL, WAL_NONE };
 
 enum { WAL_ERROR_BYTES = 512 };
 
 struct wal_settings {
     uint64_t segment_bytes;  // a multiple of 4 KiB, at least 64 KiB; the server: 64 MiB
     uint32_t ready_segments; // number to preallocate, 1 to 8; the server: 2
-    uint32_t durability;     // enum wal_durability
-    bool is_sparse;          // startup reserves no space, so a full disk is fatal (W6)
+    enum wal_durability durability;
+    bool is_sparse; // startup reserves no space, so a full disk is fatal (W6)
 
     // Bounds on the newest slots that recovery passes to the core (paxos_recovered.tail).
     uint32_t ring_entries;   // slots
@@ -99,7 +99,7 @@ struct wal_damage {
  * Why the data directory may be stale, that is, older than its node's newest one. Later promises
  * and acknowledgements may be missing, so the node becomes a learner (M1).
  */
-enum wal_staleness {
+enum wal_staleness : uint32_t {
     WAL_STALE_NONE = 0,
     WAL_STALE_COPY,  // the directory or its superblock is a copy
     WAL_STALE_SHORT, // the end of the log is missing
@@ -127,11 +127,11 @@ struct wal_base {
 };
 
 struct wal_recovery {
-    bool is_fresh;               // the node was never started on this directory before
-    bool is_adopted;             // --adopt takes effect: the core needs all promises (M1)
-    uint32_t staleness;          // enum wal_staleness; `message` has the details
-    struct paxos_id incarnation; // the node votes under this one
-    uint64_t boot;               // number of this start, already durable
+    bool is_fresh;   // the node was never started on this directory before
+    bool is_adopted; // --adopt takes effect: the core needs all promises (M1)
+    enum wal_staleness staleness; // `message` has the details
+    struct paxos_id incarnation;  // the node votes under this one
+    uint64_t boot;                // number of this start, already durable
     // Its tail is owned by the wal and valid until wal_forget_tail().
     struct paxos_recovered core;
     // Load this snapshot, then replay the slots after it. core.base is not below it.

@@ -14,7 +14,7 @@
 enum { CREDENTIAL_ADDRESS_BYTES = 64 };
 
 struct credential { // a struct caller that owns its bytes, so that it can be copied
-    uint32_t kind;  // enum credential_kind
+    enum credential_kind kind;
     uint32_t source;
     bool is_ambient; // browsers attach it by themselves, also to requests of other sites
     uint8_t bytes;

@@ -163,7 +163,7 @@ struct http_stream {
     void (*refuse)(struct http_stream *stream, const struct refusal *refusal);
 };
 
-enum http_step { HTTP_STEP_LATER, HTTP_STEP_DONE, HTTP_STEP_FAILED };
+enum [[nodiscard]] http_step { HTTP_STEP_LATER, HTTP_STEP_DONE, HTTP_STEP_FAILED };
 
 struct http_handler {
     /* A session adds its descriptors to the epoll instance `poll` (-1: none), with `event_data`. */

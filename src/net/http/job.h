@@ -12,7 +12,7 @@
 #include "net/http/body.h"
 #include "net/http/server.h"
 
-enum job_outcome {
+enum [[nodiscard]] job_outcome {
     JOB_GOES_ON,      // within job.c
     JOB_WAITS,        // for a wake-up or a tick
     JOB_WANTS_INPUT,  // or for the socket

@@ -25,7 +25,7 @@
 
 #include <consens/paxos.h>
 
-enum step_trace_kind { STEP_TRACE_BEGIN = 1, STEP_TRACE_STEP, STEP_TRACE_END };
+enum step_trace_kind : uint32_t { STEP_TRACE_BEGIN = 1, STEP_TRACE_STEP, STEP_TRACE_END };
 
 #define STEP_TRACE_MAGIC ((uint64_t)0x6563617274707473) // "stptrace"
 
@@ -33,7 +33,7 @@ enum { STEP_TRACE_VERSION = 3 };
 
 struct step_trace_head {
     uint64_t magic;
-    uint32_t kind; // enum step_trace_kind
+    enum step_trace_kind kind;
     uint32_t bytes;
 };
 

@@ -13,8 +13,8 @@
 struct membership {
     struct member_index_sources sources;
     struct member_layout layout;
-    uint64_t started_ms;      // of the first turn
-    uint32_t logged_obstacle; // enum paxos_obstacle
+    uint64_t started_ms; // of the first turn
+    enum paxos_obstacle logged_obstacle;
 };
 
 /* Waits for the members at the URL of --join. */

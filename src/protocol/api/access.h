@@ -25,7 +25,7 @@
 
 enum { CREDENTIAL_BYTES = 32 }; // of a SHA-256 hash, and of a CURVE key
 
-enum credential_kind {
+enum credential_kind : uint32_t {
     CREDENTIAL_NONE = 0,
     CREDENTIAL_HASH, // the SHA-256 of a bearer token's secret
     CREDENTIAL_KEY,  // a CURVE public key, proven in the handshake
@@ -38,7 +38,7 @@ enum credential_kind {
     CREDENTIAL_KINDS,
 };
 
-enum undo_step { // engine/service/keys/lock_undo.h
+enum undo_step : uint32_t { // engine/service/keys/lock_undo.h
     UNDO_NONE = 0,
     UNDO_NOTE, // on a write: it may have to be undone
     // These two replace the request's operation, which is `ready`, or `cancel` for no response.
@@ -63,12 +63,12 @@ struct scan_step {
 };
 
 struct caller {
-    uint32_t kind; // enum credential_kind
+    enum credential_kind kind;
     struct cs_view credential;
     struct cs_view address; // the remote IP address as text, for the audit log
-    uint32_t undo_step;     // enum undo_step
-    uint32_t source;        // the descriptor of the client's connection; 0: unknown
-    bool is_sequel; // a further step of a call of etcd's API, which may have written
+    enum undo_step undo_step;
+    uint32_t source; // the descriptor of the client's connection; 0: unknown
+    bool is_sequel;  // a further step of a call of etcd's API, which may have written
     bool
         asks_name; // the value of a local operation is then the name of the verified user
     uint64_t undo_id; // names the call of etcd's API that the step belongs to

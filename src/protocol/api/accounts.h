@@ -19,7 +19,7 @@ enum {
 // For command.generation: the credential does not depend on a password.
 #define GENERATION_ANY UINT32_MAX
 
-enum permission_type { // etcd's numbers
+enum permission_type : uint32_t { // etcd's numbers
     PERMISSION_READ = 0,
     PERMISSION_WRITE, // does not include reading
     PERMISSION_READWRITE,
@@ -27,7 +27,7 @@ enum permission_type { // etcd's numbers
 };
 
 struct permission {
-    uint32_t type; // enum permission_type
+    enum permission_type type;
     struct cs_view key;
     struct cs_view
         end; // empty: only the key; one zero byte: the key and all that follow it
@@ -49,10 +49,10 @@ enum auth_action { // the log stores these numbers
     AUTH_ACTIONS,
 };
 
-enum auth_secret {     // the meaning of auth_change.secret
-    SECRET_STORED = 0, // a password's hash, or the key that the service has drawn
-    SECRET_PASSWORD,   // the service replaces it by its hash, so it never reaches the log
-    SECRET_NONE,       // the new account can never have a password
+enum auth_secret : uint32_t { // the meaning of auth_change.secret
+    SECRET_STORED = 0,        // a password's hash, or the key that the service has drawn
+    SECRET_PASSWORD, // the service replaces it by its hash, so it never reaches the log
+    SECRET_NONE,     // the new account can never have a password
     SECRET_KINDS,
 };
 
@@ -60,7 +60,7 @@ struct auth_change { // the value of auth_change (protocol/wire/auth_change.h)
     uint32_t action; // enum auth_action
     struct cs_view user;
     struct cs_view role;
-    uint32_t secret_kind; // enum auth_secret
+    enum auth_secret secret_kind;
     struct cs_view secret;
     struct permission permission;
 };

@@ -129,7 +129,7 @@ struct response {
     uint32_t result_count;
 };
 
-enum change_reason { // snapshots store these numbers
+enum change_reason : uint8_t { // snapshots store these numbers
     REASON_WRITTEN = 0,
     REASON_DELETED,
     REASON_EXPIRED,

@@ -26,10 +26,14 @@ enum {
     BOOTSTRAP_NAMES_BYTES = PAXOS_MEMBERS_MAX * MEMBER_NAME_BYTES,
 };
 
-enum bootstrap_kind { BOOTSTRAP_FOUND = 1, BOOTSTRAP_RESTORE, BOOTSTRAP_RECOVER };
+enum bootstrap_kind : uint64_t {
+    BOOTSTRAP_FOUND = 1,
+    BOOTSTRAP_RESTORE,
+    BOOTSTRAP_RECOVER
+};
 
 struct bootstrap_order { // unused bytes are zero, so that memcmp() compares two orders
-    uint64_t kind;       // enum bootstrap_kind
+    enum bootstrap_kind kind;
     char jump[BOOTSTRAP_JUMP_BYTES]; // --bump-revision; or ""
     // A restore:
     uint64_t bytes;                  // of the file

@@ -32,7 +32,7 @@ enum {
     WIRE_ANSWER_BYTES_MAX = 512 * 1024,    // of one that answers a note
 };
 
-enum wire_status {
+enum [[nodiscard]] wire_status {
     WIRE_OK = 0,
     WIRE_TOO_SHORT,
     WIRE_BAD_DIGEST,

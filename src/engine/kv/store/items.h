@@ -28,8 +28,8 @@ struct item {
     uint16_t key_bytes;
     bool has_expiry : 1; // a struct expiry precedes the item
     bool has_author : 1;
-    uint8_t removal; // enum change_reason; not 0: marked (pace.h)
-    uint8_t bytes[]; // the key, the author's address if it has one, the value
+    enum change_reason removal; // not 0: marked (pace.h)
+    uint8_t bytes[];            // the key, the author's address if it has one, the value
 };
 
 // An item's size without the index. kv_bytes() uses it, so that a state fits the same memory limit

@@ -13,20 +13,20 @@
 
 enum { CALLERS_USE_MS = 3600 * 1000 }; // the precision of a token's last use
 
-enum visibility {     // the details of the cluster that a caller may see
-    SEES_NOTHING = 0, // a stranger
-    SEES_REVISION,    // and the leader's name
-    SEES_ALL,         // the right monitor: also sizes, and the state of each node
+enum visibility : uint8_t { // the details of the cluster that a caller may see
+    SEES_NOTHING = 0,       // a stranger
+    SEES_REVISION,          // and the leader's name
+    SEES_ALL,               // the right monitor: also sizes, and the state of each node
 };
 
-struct identity {           // stays with a request or a watch until it ends
-    uint64_t user;          // 0: root, or a caller without a credential
-    uint32_t root;          // the serial number of root's token; 0: not root
-    uint32_t generation;    // of an account, as in struct command; otherwise 0
-    uint32_t checked;       // callers_generation() when the user's rights last sufficed
-    uint32_t signer;        // of a login token (login_tokens.h)
-    uint16_t row;           // usage.h
-    uint8_t visibility;     // enum visibility
+struct identity {        // stays with a request or a watch until it ends
+    uint64_t user;       // 0: root, or a caller without a credential
+    uint32_t root;       // the serial number of root's token; 0: not root
+    uint32_t generation; // of an account, as in struct command; otherwise 0
+    uint32_t checked;    // callers_generation() when the user's rights last sufficed
+    uint32_t signer;     // of a login token (login_tokens.h)
+    uint16_t row;        // usage.h
+    enum visibility visibility;
     bool is_etcd : 1;       // the request has that option
     bool awaits_leader : 1; // without a quorum the request waits, up to its deadline
     bool is_node : 1; // the service has made the request, so nobody gets the response

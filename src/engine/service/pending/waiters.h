@@ -30,7 +30,7 @@ struct audit_entry;
 struct group;
 struct write_item;
 
-enum waiter_state {
+enum waiter_state : uint32_t {
     WAITER_FREE = 0,
     WAITER_SUBMITTED,
     WAITER_BARRIER,
@@ -73,8 +73,8 @@ struct waiter {
     struct waiter_list *list;        // NULL: in none
     TAILQ_ENTRY(waiter) by_deadline;
     uint64_t deadline_ms;
-    uint64_t slow_ms;   // a response from then on is slow (slow_log.h)
-    uint32_t state;     // enum waiter_state
+    uint64_t slow_ms; // a response from then on is slow (slow_log.h)
+    enum waiter_state state;
     uint32_t operation; // enum op
     uint32_t held_bytes;
     uint16_t place_count; // in its team's share; 0: it is not counted there

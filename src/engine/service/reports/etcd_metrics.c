@@ -9,8 +9,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { DURABILITY_NONE = 2 }; // of service_settings.durability
-
 struct id_text {
     char digits[17];
 };
@@ -62,7 +60,7 @@ static void write_log(const struct status_facts *facts, struct cs_buffer *out)
                          facts->writes_failed);
     metric_write_counter(out, "etcd_disk_wal_write_bytes_total",
                          "Bytes written to the log.", stats->log_bytes);
-    if (facts->settings->durability != DURABILITY_NONE) {
+    if (facts->settings->durability != WAL_NONE) {
         metric_add_timings(&syncs, nullptr, &stats->syncs);
     }
 }
