@@ -133,7 +133,7 @@ BRANCHES_aarch64 := -mbranch-protection=standard
 COPIES_x86_64 := $(if $(IS_CLANG),,-mstringop-strategy=libcall)
 
 # A distribution may choose another level, and a second definition would be a warning in each file.
-FORTIFY := $(if $(findstring -D_FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-D_FORTIFY_SOURCE=2)
+FORTIFY := $(if $(findstring -D_FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-D_FORTIFY_SOURCE=3)
 
 # Unoptimized or instrumented code hides ranges: the compiler then warns of impossible truncation.
 # With ASan, -Og compiles in two thirds of the time of -O1, and building takes longer than the tests.
@@ -151,7 +151,7 @@ BASE_FLAGS := -std=c23 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -I$(GENERATED) 
 COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CPPFLAGS) $(CFLAGS)$(if $(filter -flto%,$(CFLAGS)), -fno-lto)
 # The program and libconsens share their objects. Only the functions of client.h are visible.
 SHARED  := -fPIC -fvisibility=hidden
-LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed $(CFLAGS) $(LDFLAGS)
+LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed,-z,now $(CFLAGS) $(LDFLAGS)
 # At each start, the loader searches the libraries in this order for thousands of symbols. Most are
 # in libcrypto and libc.
 LIBS    := $(if $(STATIC),,-lcrypto -lc) -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lnghttp2 -lprotobuf-c \

@@ -36,7 +36,7 @@ for source in "${sources[@]}"; do dpkg-source -q --no-check -x "$source"_*.dsc "
 
 libraries=../root/usr/lib/$triplet
 rm "$libraries"/lib{zmq,czmq,xxhash}.a
-flags=(--sysroot=../root -O2 -w -fPIE -pthread -ffunction-sections -fdata-sections -D_FORTIFY_SOURCE=2 -fstack-protector-strong)
+flags=(--sysroot=../root -O2 -w -fPIE -pthread -ffunction-sections -fdata-sections -D_FORTIFY_SOURCE=3 -fstack-protector-strong)
 
 # library NAME ARGUMENT...: compiles the files among the arguments into libNAME.a.
 library() {

@@ -67,7 +67,7 @@ for arch in "${@:2}"; do
     make install-program B="$base/objects" STATIC="$indirect" LTO=1 CC="$triplet-gcc" \
         CPPFLAGS= CFLAGS="--sysroot=$root -g0 -ffunction-sections -fdata-sections" \
         LDFLAGS="-B$root/usr/lib/$triplet -L$root/usr/lib/$triplet -static-pie \
-            -Wl,--gc-sections,-z,now,-z,common-page-size=$page_bytes,-Map=$base/link.map" \
+            -Wl,--gc-sections,-z,common-page-size=$page_bytes,-Map=$base/link.map" \
         DESTDIR= PREFIX=/usr/local TO="$tree" COMPLETER="$emulator $base/objects/consens" -s 2>&1 |
         sed -u '/: in function /d; /in statically linked applications requires at runtime/d; /note: the message above/d'
     "$triplet-strip" --strip-debug "$tree/bin/consens" # the report of a crash needs the symbols

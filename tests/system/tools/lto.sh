@@ -39,9 +39,9 @@ is "a distribution's -flto leaves the objects of libconsens plain" '-fno-lto -fl
     "$(build CFLAGS=-flto=auto && last_lto build/release/src/main.o) $(last_lto build/release/lto/src/main.o)"
 
 defined() { grep -oE -- '-D(MINE|_FORTIFY_SOURCE=.)' build/release/src/main.o | xargs; }
-is 'CPPFLAGS rebuild the objects' '-D_FORTIFY_SOURCE=2 -DMINE' "$(CPPFLAGS=-DMINE build && defined)"
+is 'CPPFLAGS rebuild the objects' '-D_FORTIFY_SOURCE=3 -DMINE' "$(CPPFLAGS=-DMINE build && defined)"
 is 'make install keeps those of the last make' '' "$(build install && work_done)"
-is 'their level of fortification replaces ours' -D_FORTIFY_SOURCE=3 "$(build CPPFLAGS=-D_FORTIFY_SOURCE=3 && defined)"
+is 'their level of fortification replaces ours' -D_FORTIFY_SOURCE=1 "$(build CPPFLAGS=-D_FORTIFY_SOURCE=1 && defined)"
 
 # The holder stands for the build of `make check`. It must stay alive: in a PID namespace, /proc/locks omits the lock of an
 # ended process, and its waiters.
@@ -50,10 +50,10 @@ coproc holder { flock build/lock sh -c 'echo locked; read -r _'; }
 read -r _ <&"${holder[0]}"
 build run LTO=0 >/dev/null & # the mock program cannot run
 until_true 30 is_awaited
-is 'make run waits for another build' '0 -D_FORTIFY_SOURCE=3' "$? $(defined)"
+is 'make run waits for another build' '0 -D_FORTIFY_SOURCE=1' "$? $(defined)"
 echo unlock >&"${holder[1]}"
 wait $!
-is '... and then builds' -D_FORTIFY_SOURCE=2 "$(defined)"
+is '... and then builds' -D_FORTIFY_SOURCE=3 "$(defined)"
 
 touch loadtest/bench/grpc.py # `make check` does not require grpcio
 like 'the benchmark refuses that program' 'no symbols of LTO' "$(LTO=0 ROWS=noise loadtest/bench/main.py measure 2>&1)"
