@@ -143,7 +143,7 @@ static void fill_wal_settings(struct engine *engine)
     engine->wal_settings = (struct wal_settings){
         .segment_bytes = engine->settings->log_segment_bytes,
         .ready_segments = READY_SEGMENTS,
-        .durability = engine->settings->log_durability,
+        .durability = (enum wal_durability)engine->settings->log_durability,
         .is_sparse = is_sparse(settings),
         .ring_entries = LIMIT_RING_ENTRIES,
         .ring_bytes = LIMIT_RING_BYTES,
@@ -417,7 +417,7 @@ static void create_service(struct engine *engine, const char *version)
         .cluster_name = engine->settings->cluster_name,
         .realm = engine->settings->realm,
         .version = version,
-        .durability = engine->settings->log_durability,
+        .durability = (enum wal_durability)engine->settings->log_durability,
         .log_io = is_direct ? SERVICE_IO_DIRECT : SERVICE_IO_BUFFERED,
         .disk_warning = files_warning(&engine->files),
         .glossary = engine->settings->as_etcd.is_on ? AS_ETCD_GLOSSARY : nullptr,
