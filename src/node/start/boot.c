@@ -134,6 +134,11 @@ static bool lacks_clock(const struct engine *engine)
            engine->settings->jump[0] == '\0' && !origin_is_clock_set(clock_wall_us());
 }
 
+static_assert((int)SETTINGS_SYNC == (int)WAL_SYNC &&
+                  (int)SETTINGS_INTERVAL == (int)WAL_INTERVAL &&
+                  (int)SETTINGS_NONE == (int)WAL_NONE,
+              "the casts of log_durability");
+
 static void fill_wal_settings(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
