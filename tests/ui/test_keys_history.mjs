@@ -102,7 +102,7 @@ test('history: it shows who wrote each state, and a change of only the TTL or th
     const [node] = cluster.nodes;
     const token = await cluster.addToken('author', '--write', 'who/');
     const page = await rig.open(node, '#/keys?prefix=who/&key=who/k');
-    rig.allow(/status of 40[014]/);
+    rig.allow(/status of (40[014]|410)/);
     await page.getByLabel('Token').fill(token);
     await page.keyboard.press('Enter');
     const feed = page.getByRole('region', { name: 'Changes' });
@@ -116,6 +116,7 @@ test('history: it shows who wrote each state, and a change of only the TTL or th
     await button(page, 'History').click();
     await hasTexts(options(page).locator('bdi'), ['author', 'admin', 'author', 'admin']);
     await hasTexts(options(page).getByText(/^(TTL|Owner) /), ['Owner who/owner', 'TTL 2 h 0 min', 'TTL 1 h 0 min']);
+    await page.getByText('This is the whole history').waitFor(); // of a cluster that began at a large revision
     await options(page).nth(2).click();
     await hasTexts(dialog(page).locator('dd'), ['1 h 0 min → 2 h 0 min', 'none']);
     await options(page).nth(1).click();

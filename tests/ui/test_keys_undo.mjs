@@ -100,7 +100,7 @@ test('undo: the list names the user, and the undo keeps to the rights of a token
         [['put', 'u-b/owner', 'v'], ...owned, ['put', 'u-read/other', ''], ['put', 'u-hidden/other', '']]);
     for (const key of ['u-b/owner', 'u-read/other', 'u-hidden/other']) await node.must('DELETE', `/${key}`);
     const token = await cluster.addToken('undoer', '--write', 'u-a/', '--write', 'u-b/', '--read', 'u-read/');
-    rig.allow(/status of 40[014]/);
+    rig.allow(/status of (40[014]|410)/);
     const page = await logIn(rig, node, token, '#/keys');
     await openList(page);
     const [forbidden, own, ...rest] = await rows(page).allTextContents();

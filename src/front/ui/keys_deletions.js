@@ -3,7 +3,7 @@
 
 import { fromJson, fromText } from './bytes.js';
 import { ReleasedLocks, isClaim } from './keys_lock_roles.js';
-import { replay, withinHistory } from './keys_replay.js';
+import { cutAt, replay, withinHistory } from './keys_replay.js';
 import { deletionsRequest, readKeyAt, userOf } from './keys_requests.js';
 
 /** @typedef {import('./keys_requests.js').Listed} Listed */
@@ -94,8 +94,8 @@ export class DeletionSearch {
       const page = deletions.slice(0, wanted);
       wanted -= page.length;
       const isCut = deletions.length > page.length;
+      if (!isCut && (since === 1 || since > range.since)) this.end = await cutAt(this.#anyKey, since, this.#signal);
       this.cursor = isCut ? deletions[page.length].revision : since;
-      if (!isCut && (since === 1 || since > range.since)) this.end = since === 1 ? 0 : since;
       yield* page;
     }
   }

@@ -1,7 +1,7 @@
 // Walks back through a key's changes. A read at the revision before a change yields the one before it. Only a watch
 // tells when a missing key was deleted.
 
-import { isLost, oldestOf, replay, withinHistory } from './keys_replay.js';
+import { cutAt, isLost, oldestOf, replay, withinHistory } from './keys_replay.js';
 import { readKeyAt, readTime, replayRequest, userOf } from './keys_requests.js';
 
 /** @typedef {import('./keys_requests.js').Item} Item */
@@ -47,13 +47,14 @@ export class Past {
     } catch (error) {
       if (!isLost(error)) throw error;
       // An erased value names no oldest revision.
-      this.end = oldestOf(error) || Number(this.#cursor) + 1;
+      const oldest = oldestOf(error);
+      this.end = oldest > 0 ? await cutAt(this.#key, oldest, this.#signal) : Number(this.#cursor) + 1;
       return null;
     }
     const { item, revision } = read;
     const change = item ? { revision: item.revision, item, user: item.user } : await this.#lastDeletion(revision);
     if (!change) {
-      this.end = this.#deletionsSince <= 1 ? 0 : this.#deletionsSince;
+      this.end = await cutAt(this.#key, this.#deletionsSince, this.#signal);
       return null;
     }
     const time = await readTime(this.#key, item ? revision : change.revision, this.#signal);

@@ -5,6 +5,8 @@ import { readRequest } from './keys_requests.js';
 
 // A busy node drops its oldest changes between two requests. Each attempt skips this share of the revisions.
 const SKIPPED_SHARES = [0, 1 / 64, 1 / 8, 1 / 2];
+// As RESPONSE_BEFORE_CLUSTER in protocol/api/response.h.
+const BEFORE_CLUSTER = 'this revision precedes the cluster';
 
 /** @param {unknown} error */
 export function isLost(error) {
@@ -34,6 +36,23 @@ async function firstRetained(key, revision, signal) {
     if (!(error instanceof ApiError && [400, 404].includes(error.status))) throw error;
   }
   return revision;
+}
+
+/**
+ * @param {Uint8Array} key any that the user may read
+ * @param {number} oldest the first revision of the history
+ * @param {AbortSignal} signal
+ * @returns {Promise<number>} that revision, or 0 if the cluster began with it, so that nothing is missing
+ */
+export async function cutAt(key, oldest, signal) {
+  if (oldest <= 1) return 0;
+  try {
+    await send(readRequest(key, oldest - 1), { signal });
+  } catch (error) {
+    if (!(error instanceof ApiError && [404, 410].includes(error.status))) throw error;
+    if (error.detail.startsWith(BEFORE_CLUSTER)) return 0;
+  }
+  return oldest;
 }
 
 /**
