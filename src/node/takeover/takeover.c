@@ -350,6 +350,11 @@ resume(struct settings *settings, const struct own_files *own, struct error *out
     return ENGINE_EXIT_OK;
 }
 
+static const char *name_etcd_directories(const struct member_files *files)
+{
+    return files->has_nested ? "member" : files->has_snap ? "snap and wal" : "wal";
+}
+
 static enum engine_exit choose(struct settings *settings,
                                const struct member_files *files,
                                struct error *out_error)
@@ -372,10 +377,7 @@ static enum engine_exit choose(struct settings *settings,
     facts[FILES_NEARBY] = nearby_data_find(settings, &found.detail);
     const struct start_plan plan = start_step(&found.peer_facts.start, START_AS_ETCD, 0);
     if (plan.reason == WHY_BESIDE_ETCD) {
-        (void)error_set(&found.detail, "%s",
-                        files->has_nested ? "member"
-                        : files->has_snap ? "snap and wal"
-                                          : "wal");
+        (void)error_set(&found.detail, "%s", name_etcd_directories(files));
     }
     if (plan.action == DO_REFUSE) {
         return disk_facts_explain(&found, plan.reason, nullptr, out_error);
