@@ -28,7 +28,7 @@ struct site_writes {
     bool has[SITE_WRITES_MAX]; // by ticket
 };
 
-struct site_beginning { // what the operator has asked of a cluster that began with data
+struct site_beginning { // the operator's order for a cluster that began with data
     const struct site_cluster *parent; // from which it was recovered or restored
     uint64_t jump;                     // ORIGIN_JUMP_BY_CLOCK, or the chosen one
     uint64_t revision;                 // of the parent's data

@@ -544,7 +544,7 @@ bool starting_rejoins(struct starting *starting)
 
 /* ---- the end of a run ---- */
 
-/* What the next run must do to the files, because of the way in which this one has ended. */
+/* The way in which this run has ended decides how the next one changes the files. */
 static enum start_action choose_next(const struct engine *engine)
 {
     const struct replica *replica = engine->replica;
