@@ -74,7 +74,7 @@ struct client_call { // the I/O thread's state of one request
     bool is_held;               // the node may hold the last try: cancel it if unneeded
     bool is_in_doubt;           // an earlier try may have been applied, or may still be
     bool omits_unless_revision; // it is a revision of another cluster
-    bool needs_long_keys;       // likewise
+    bool needs_long_keys;       // see tries_amend()
     bool is_merged;             // the last try is in a batch
     struct outcome outcome;     // of the last refused try; once completed, of the call
 };

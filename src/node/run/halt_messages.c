@@ -195,9 +195,8 @@ static const char *const HALTS[] = {
     "0.5.0, and disagree about the replacement of a member. This release cannot finish "
     "that change, so {node} stops; its log and its votes are unchanged. Run release "
     "0.10.0 on all nodes until /-/status shows cluster_level 6, then stop them "
-    "all and upgrade. If "
-    "the other nodes already serve with this release, only start {node} again: it "
-    "then rejoins as a learner",
+    "all and upgrade. If the other nodes already serve with this release, only start "
+    "{node} again: it then rejoins as a learner",
 [PAXOS_HALT_STATE] =
     "this node's state is corrupted in memory, which indicates faulty memory or a "
     "faulty processor. The corrupted state was not written to disk. Restart the node; "
