@@ -4,8 +4,8 @@
 #   DOCKER_BUILDKIT=1 docker build -f config/Dockerfile --target etcd .
 #   docker build -f config/Dockerfile --target static --output build/dist .
 
-FROM debian:13 AS sources
-ENV OLDEST_GCC=14
+# The official image of GCC 16, which is Debian 13.
+FROM gcc:16 AS sources
 WORKDIR /consens
 COPY config/deps.sh config/deps.sh
 COPY config/scripts/deps config/scripts/deps

@@ -1,14 +1,16 @@
 #!/usr/bin/env bash
-# dist-libraries.sh ARCH TRIPLET: puts the static libraries for dist.sh into build/static/ARCH/root. They come from the
-# Debian mirrors that apt uses here, and are fetched again when Debian updates one. Nothing is installed.
+# dist-libraries.sh ARCH TRIPLET COMPILER: puts the static libraries for dist.sh into build/static/ARCH/root. They come
+# from the Debian mirrors that apt uses here, and are fetched again when Debian updates one. Nothing is installed.
 set -euo pipefail
 arch=$1 triplet=$2
+read -ra compiler <<<"$3"
 binaries=(libc6-dev linux-libc-dev libssl-dev libsodium-dev libnghttp2-dev libprotobuf-c-dev libjansson-dev libyaml-dev
-    libcrypt-dev libxxhash-dev libbsd-dev libzmq3-dev libczmq-dev libcivetweb-dev libmsgpack-c-dev zlib1g-dev libzstd-dev)
+    libcrypt-dev libxxhash-dev libbsd-dev libzmq3-dev libczmq-dev libcivetweb-dev libmsgpack-c-dev zlib1g-dev libzstd-dev
+    libstdc++-14-dev libgcc-14-dev gcc-14-base)
 # Debian's libzmq.a needs GSSAPI, and its libczmq.a libsystemd, which have no static library. civetweb has none either,
 # and libxxhash.a lacks the code for AVX2.
 sources=(zeromq3 czmq civetweb xxhash)
-recipe=$(sha256sum <"$0" && "$triplet-g++" --version)
+recipe=$(sha256sum <"$0" && "${compiler[@]}" --version)
 
 mkdir -p "build/static/$arch"/apt/{lists,cache}
 cd "build/static/$arch"
@@ -40,7 +42,7 @@ flags=(--sysroot=../root -O2 -w -fPIE -pthread -ffunction-sections -fdata-sectio
 
 # library NAME ARGUMENT...: compiles the files among the arguments into libNAME.a.
 library() {
-    "$triplet-gcc" "${flags[@]}" -c "${@:2}"
+    "${compiler[@]}" "${flags[@]}" -c "${@:2}"
     "$triplet-ar" rcsD "$libraries/lib$1.a" ./*.o
     rm ./*.o
 }
@@ -53,7 +55,8 @@ printf '#define %s 1\n' HAVE_{ACCEPT4,CLOCK_GETTIME,FORK,IF_NAMETOINDEX,MKDTEMP,
 echo '#define ZMQ_HAVE_STRLCPY 1' >>zeromq3/src/platform.hpp # glibc 2.38 added it
 # As one unit, it compiles several times faster. The files for WebSocket are left out.
 printf '#include "%s"\n' zeromq3/src/*.cpp | grep -v /ws >zmq.cpp
-library zmq -std=gnu++11 -DZMQ_CACHELINE_SIZE=64 zmq.cpp
+library zmq -nostdinc++ -isystem ../root/usr/include/c++/14 -isystem "../root/usr/include/$triplet/c++/14" \
+    -std=gnu++11 -DZMQ_CACHELINE_SIZE=64 zmq.cpp
 
 # Only zconfig is used, with what it calls.
 printf '#define %s 1\n' CZMQ_HAVE_LINUX HAVE_{GETIFADDRS,NET_IF_H} >czmq/src/platform.h

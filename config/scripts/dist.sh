@@ -1,24 +1,21 @@
 #!/usr/bin/env bash
 # dist.sh VERSION ARCH...: builds an archive with a static program for each architecture (amd64, arm64) into build/dist.
-# `make dist` runs it. The bytes depend only on the sources and on the versions of Debian's compiler and libraries: all
-# paths are relative, and the caller's flags, clock, user and locale are ignored.
+# `make dist` runs it. The bytes depend only on the sources and on the versions of the compiler and of Debian's
+# libraries: all paths are relative, and the caller's flags, clock, user and locale are ignored.
 set -euo pipefail
 version=$1
-export LC_ALL=C OLDEST_GCC=14
+export LC_ALL=C
 unset MAKEFLAGS MAKELEVEL MFLAGS VARIANT LIBDIR AR LD OBJCOPY GZIP TAR_OPTIONS CPATH LIBRARY_PATH
 umask 022
 
 # Prints `SOURCE VERSION COPYRIGHT_FILE` for each source package that has code in the program.
 # shellcheck disable=SC2016 # fields of dpkg
 contents() {
-    local package gcc
+    local package
     for package in "$base"/sources/{lib,zlib}*.deb; do
         [ -e "$package" ] || continue
         dpkg-deb -W --showformat '${source:Package} ${source:Version} '"$root"'/usr/share/doc/${Package}/copyright\n' "$package"
-    done
-    package=$(dpkg-query -S "$(realpath "$("$triplet-gcc" -print-file-name=libstdc++.a)")")
-    gcc=gcc-$("$triplet-gcc" -dumpversion)
-    dpkg-query -W -f "$gcc \${Version} /usr/share/doc/$gcc-base/copyright\n" "${package%: *}" | sed -E 's/cross[0-9]+ / /'
+    done | sort -uk 1,1
 }
 
 add_licenses() { # DIRECTORY
@@ -42,11 +39,13 @@ give_up() { # WHY
 }
 
 debian=$(command -v apt-get >/dev/null && grep -soE '^13\b' /etc/debian_version) ||
-    give_up 'make dist takes its compiler and libraries from Debian 13 with apt-get, and this is another system.'
+    give_up 'make dist takes its libraries from Debian 13 with apt-get, and this is another system.'
 for arch in "${@:2}"; do
     [[ $arch =~ ^(amd64|arm64)$ ]] || { echo "ARCHES=$arch: known are amd64 and arm64" >&2 && exit 2; }
 done
 config/deps.sh dist "${@:2}"
+version_of_cc=$("${CC:-gcc}" -dumpversion) || :
+[ "${version_of_cc%%.*}" -ge 16 ] 2>/dev/null || give_up "make dist needs GCC 16 as gcc or in CC, and has found ${version_of_cc:-none}."
 indirect='-lzmq -lsodium -lstdc++ -lz -lzstd'
 
 archives=()
@@ -56,17 +55,17 @@ for arch in "${@:2}"; do
     arm64) machine=aarch64 page_bytes=65536 ;; # the largest that a kernel may have
     esac
     triplet=$machine-linux-gnu base=build/static/$arch name=consens-$version-linux-$arch
-    root=$base/root tree=$base/$name emulator=qemu-$machine
-    [ "$machine" != "$(uname -m)" ] || emulator=
-    config/scripts/dist-libraries.sh "$arch" "$triplet" ||
+    root=$base/root tree=$base/$name emulator=qemu-$machine compiler="clang-22 --target=$triplet"
+    [ "$machine" != "$(uname -m)" ] || emulator='' compiler=${CC:-gcc}
+    config/scripts/dist-libraries.sh "$arch" "$triplet" "$compiler" ||
         give_up "make dist could not fetch or build the static libraries (see above). It needs a mirror of Debian."
 
-    # make does not see that a library has changed. -B and -L override the cross compiler's own glibc, which gets no
+    # make does not see that a library has changed. -B and -L override the compiler's own libraries, which get no
     # security updates. The linker warns of each function that can load NSS modules, which standalone.c turns off.
     rm -rf "$tree" "$base/objects/consens"
-    make install-program B="$base/objects" STATIC="$indirect" LTO=1 CC="$triplet-gcc" \
+    make install-program B="$base/objects" STATIC="$indirect" LTO=1 CC="$compiler" \
         CPPFLAGS= CFLAGS="--sysroot=$root -g0 -ffunction-sections -fdata-sections" \
-        LDFLAGS="-B$root/usr/lib/$triplet -L$root/usr/lib/$triplet -static-pie \
+        LDFLAGS="-B$root/usr/lib/$triplet -L$root/usr/lib/$triplet -L$root/usr/lib/gcc/$triplet/14 -static-pie \
             -Wl,--gc-sections,-z,common-page-size=$page_bytes,-Map=$base/link.map" \
         DESTDIR= PREFIX=/usr/local TO="$tree" COMPLETER="$emulator $base/objects/consens" -s 2>&1 |
         sed -u '/: in function /d; /in statically linked applications requires at runtime/d; /note: the message above/d'

@@ -1,27 +1,22 @@
 #!/bin/sh
-# embed.sh FILE...: prints the C source of the table in src/front/rest/assets.h. The files of
-# src/front/ui get the paths /-/ui/NAME, and others /-/NAME.
+# embed.sh DIRECTORY FILE...: prints the C source of the table in src/front/rest/assets.h, for --embed-dir=. The files of
+# src/front/ui get the paths /-/ui/NAME, and others /-/NAME. DIRECTORY takes the copies that differ from their file.
 set -eu
+directory=$1
+shift
 echo '#include "front/rest/assets.h"'
-index=0
+echo "// $(cat "$@" | cksum)" # a compiler's cache may not look at embedded files
+index=0 rows=
 for file; do
-    index=$((index + 1))
-    case $file in # JSON loses the spaces between its tokens, to stay within the limit of assets.h
-    *.json) bytes=$(LC_ALL=C sed -E 's/("(\\.|[^"\\])*")| +/\1/g' "$file" | tr -d '\n' | od -An -v -tu1) ;;
-    *) bytes=$(od -An -v -tu1 "$file") ;;
-    esac
-    echo "static const uint8_t file_${index}[] = {"
-    printf '%s\n' "$bytes" | sed 's/ *\([0-9][0-9]*\)/\1,/g'
-    echo '0};' # C has no empty arrays
-done
-echo 'const struct asset assets[] = {'
-index=0
-for file; do
-    index=$((index + 1))
+    index=$((index + 1)) path=/-/${file##*/} source=$file
     case $file in
     src/front/ui/*) path=/-/${file#src/front/} ;;
-    *) path=/-/${file##*/} ;;
+    *.json) # it loses the spaces between its tokens, to stay within the limit of assets.h
+        source=$directory/${file##*/}
+        LC_ALL=C sed -E 's/("(\\.|[^"\\])*")| +/\1/g' "$file" | tr -d '\n' >"$source"
+        ;;
     esac
-    echo "{\"$path\", file_$index, sizeof file_$index - 1},"
+    printf 'static const uint8_t file_%s[] = {\n#embed <%s> suffix(,)\n0};\n' $index "$source"
+    rows="$rows{\"$path\", file_$index, sizeof file_$index - 1},"
 done
-echo '{NULL, NULL, 0}};'
+echo "const struct asset assets[] = {$rows{}};"

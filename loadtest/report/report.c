@@ -424,18 +424,14 @@ void report_print_json(FILE *out, const struct report *report)
 
 /* ---- HTML -------------------------------------------------------------------------- */
 
-// The assembler embeds the template, so that it can be edited as an ordinary HTML file.
-__asm__(".section .rodata\n"
-        ".global report_page\n"
-        "report_page:\n"
-        ".incbin \"loadtest/report/page.html\"\n"
-        ".byte 0\n"
-        ".previous\n");
-extern const char report_page[];
+static const unsigned char PAGE[] = {
+#embed "page.html"
+    , 0};
 
 void report_print_html(FILE *out, const struct report *report)
 {
     static const char placeholder[] = "@REPORT@";
+    const char *report_page = (const char *)PAGE;
     const char *at = strstr(report_page, placeholder);
     CHECK(at != nullptr);
     (void)fwrite(report_page, 1, (size_t)(at - report_page), out);

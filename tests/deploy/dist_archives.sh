@@ -12,8 +12,8 @@ arches=(amd64)
 
 is 'the checksums are right' ${#arches[@]} "$(cd "$built/dist" && sha256sum -c SHA256SUMS | grep -c ': OK$')"
 declare -A sources=([c]=glibc [m]=glibc [ssl]=openssl [crypto]=openssl [crypt]=libxcrypt [zmq]=zeromq3 [sodium]=libsodium
-    [yaml]=libyaml [z]=zlib [zstd]=libzstd)
-declare -A machines=([amd64]=X86-64 [arm64]=AArch64) debians=([gcc-14]=13)
+    [yaml]=libyaml [z]=zlib [zstd]=libzstd [stdc++]=gcc-14 [gcc]=gcc-14 [gcc_eh]=gcc-14)
+declare -A machines=([amd64]=X86-64 [arm64]=AArch64)
 version_of() { jq -r --arg name "$1" '.components[] | select(.name == $name).version' "$doc/consens.cdx.json"; }
 for arch in "${arches[@]}"; do
     program=$work/$arch/bin/consens doc=$work/$arch/share/doc/consens
@@ -29,11 +29,9 @@ for arch in "${arches[@]}"; do
     is "$arch: the links between the manuals resolve" '' "$(tests/tools/docs.py "$doc"/*.md 2>&1)"
 
     linked=$(grep -oP '^\S+/lib\S+\.a(?=\()' "$built/static/$arch/link.map" | sort -u)
-    is "$arch: only the compiler's libraries are this machine's" 'libgcc.a libgcc_eh.a libstdc++.a' \
-        "$(grep -v "build/static/$arch/" <<<"$linked" | xargs basename -a | LC_ALL=C sort | xargs)"
-    gcc=gcc-$(grep -oP '\d+(?=/libgcc\.a$)' <<<"$linked")
-    sources+=([stdc++]=$gcc [gcc]=$gcc [gcc_eh]=$gcc)
-    is "$arch: the bill of materials names the Debian of $gcc" "${debians[$gcc]}" "$(version_of debian)"
+    is "$arch: no library is this machine's" '' "$(grep -v "build/static/$arch/" <<<"$linked")"
+    like "$arch: the compiler" 'GCC: .* 16\.|clang version 22\.' "$(readelf -p .comment "$program")"
+    is "$arch: the bill of materials names Debian" 13 "$(version_of debian)"
     is "$arch: and the OpenSSL that was linked" "$(version_of openssl | cut -d - -f 1)" \
         "$(sed -n 's/^Version: //p' "$built/static/$arch"/root/usr/lib/*/pkgconfig/libcrypto.pc)"
     while read -r library; do

@@ -5,7 +5,7 @@
 # src/README.md has the real cross build.
 . "$(dirname "$0")/../system/lib.sh"
 unset MAKEFLAGS MAKELEVEL VARIANT
-cross=aarch64-linux-gnu-gcc
+cross='clang-22 --target=aarch64-linux-gnu'
 to=build/arm64-check
 
 mkdir -p $to/empty
@@ -13,9 +13,9 @@ for library in zmq czmq civetweb jansson xxhash ssl crypto nghttp2 protobuf-c ya
     printf '!<arch>\n' >"$to/empty/lib$library.a"
 done
 # Without the optimizer it takes a third of the time, but the compiler does not see ranges.
-flags="-O0 -g0 -U_FORTIFY_SOURCE -Wno-format-truncation"
-flags+=" -idirafter /usr/include -idirafter /usr/include/$(gcc -dumpmachine)"
-make --no-print-directory -j"${JOBS:-$(nproc)}" B=$to CC=$cross WERROR=1 LTO="${LTO:-1}" CPPFLAGS= CFLAGS="$flags" \
+flags="-O0 -g0 -U_FORTIFY_SOURCE"
+flags+=" -idirafter /usr/include -idirafter /usr/include/$(uname -m)-linux-gnu"
+make --no-print-directory -j"${JOBS:-$(nproc)}" B=$to CC="$cross" WERROR=1 LTO="${LTO:-1}" CPPFLAGS= CFLAGS="$flags" \
     LDFLAGS="-L$to/empty -Wl,--warn-unresolved-symbols" DESTDIR="$work" PREFIX=/usr COMPLETER=false \
     install >"$work/node-make.log" 2>&1
 is 'make install with a cross compiler' 0 $?

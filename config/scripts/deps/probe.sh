@@ -1,7 +1,7 @@
 # probe.sh: looks for the rows of needs.txt by using them as the build does. config/deps.sh sources it.
 # shellcheck shell=sh disable=SC2154,SC2034 # the variables belong to deps.sh
 python=/usr/bin/python3 # the tests name this one, because it has the distribution's modules
-oldest_gcc=${OLDEST_GCC:-16} # the image and the static archives take Debian's own compiler
+oldest_gcc=16
 proto=src/etcd/proto/etcd.proto
 
 # Prints `KIND WHAT OLDEST PACKAGE NAME` for each row of the purposes $1, with the package of this system's family.
@@ -122,7 +122,8 @@ probe_compiler() {
         lacks "$compiler" "a C compiler that works: $(first_error)"
     elif found=$(expanded stddef.h __GNUC__ __GNUC_MINOR__ __GNUC_PATCHLEVEL__) &&
         [ -z "$(expanded stddef.h __clang__ 0 0)" ] && is_older "$found" "$oldest_gcc"; then
-        lacks "$compiler" "gcc $oldest_gcc or later (found $found): CC names another compiler"
+        has_old_gcc=yes
+        lacks "$compiler" "gcc $oldest_gcc or later (found $found), or clang 22, as in \`make CC=clang-22\`"
     elif ! builds "$BUILD_FLAGS" </dev/null; then
         lacks "$compiler" "a C compiler that takes the build's flags: $(first_error)"
     elif ! builds "$BUILD_FLAGS $LTO_FLAGS" </dev/null; then
@@ -195,7 +196,7 @@ probe_program() { # WHAT OLDEST PACKAGE NAME
 # Sets $report to a line for each thing that is missing, and $packages to those that have them. The compiler and the
 # libraries are tried one by one only if they fail together.
 probe() {
-    packages='' report='' has_compiler=yes has_libraries=
+    packages='' report='' has_compiler=yes has_libraries='' has_old_gcc=
     [ "$probed" != none ] || return 0
     # The library of msgpack-c changed its name with version 6.
     case $probed in *test*) echo stddef.h:msgpack-c - | builds '' && msgpack_library=msgpack-c || msgpack_library=msgpackc ;; esac

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# dockerfile.sh [static]: runs the commands of config/Dockerfile in a new minimal root of the Debian release that it names.
+# dockerfile.sh [static]: runs the commands of config/Dockerfile in a new root that stands for gcc:16: Debian 13 with this GCC.
 # Like the classic builder it runs every stage, and then the compose test on the image's files. Like BuildKit, it then
 # builds the target `etcd` from the cached stages, and tests that. With `static` it runs only the stages that this target
 # needs, and tests the exported files. The stages share one root. The packages come from the mirror that apt uses here.
@@ -34,8 +34,9 @@ from() { # BASE [AS NAME]
     arguments=() stage=${3:-last}
     variables[$stage]=${variables[$1]:-} directory=${directories[$1]:-/}
     [ "$1" != scratch ] || image=$(mktemp -dp "$root")
-    [ "$1" = debian:13 ] || { [ "$1" = scratch ] || grep -q "^FROM .* AS $1\$" config/Dockerfile; return; }
-    http_proxy=$proxy unshare -m debootstrap --variant=minbase trixie "$root" "$mirror" >/dev/null
+    [ "$1" = gcc:16 ] || { [ "$1" = scratch ] || grep -q "^FROM .* AS $1\$" config/Dockerfile; return; }
+    http_proxy=$proxy unshare -m debootstrap --variant=minbase --include=binutils,libc6-dev,make trixie "$root" "$mirror" >/dev/null
+    tests/deploy/systems/copy_gcc.sh "$root"
     cp /etc/hosts /etc/resolv.conf "$root/etc"
     rm -rf "$root"/var/lib/apt/lists/* # the base image has none
     printf '%s\n' 'Dir::Cache::pkgcache "";' 'Dir::Cache::srcpkgcache "";' 'Acquire::GzipIndexes "true";' \
@@ -63,7 +64,7 @@ build() {
         ARG) [ "$rest" = TARGETARCH ] || exit 1; arguments=(${goal:+TARGETARCH=amd64}) ;;
         RUN)
             read -ra words <<<"${variables[$stage]}"
-            chroot "$root" env -i -C "$directory" PATH=/usr/sbin:/usr/bin http_proxy="$proxy" "${arguments[@]}" "${words[@]}" \
+            chroot "$root" env -i -C "$directory" PATH=/usr/local/bin:/usr/sbin:/usr/bin http_proxy="$proxy" "${arguments[@]}" "${words[@]}" \
                 sh -c "$rest" </dev/null | tail -n 3
             ;;
         esac

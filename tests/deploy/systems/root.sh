@@ -42,6 +42,7 @@ bootstrap() {
     http_proxy=$proxy mmdebstrap --quiet --variant=apt --include=make,sudo,passwd \
         --aptopt='Acquire::Check-Valid-Until "false"' "${options[@]}"
     [ "$system" != oldest ] || add_debian_12 "$mirror"
+    [ "$system" = unstable ] || tests/deploy/systems/copy_gcc.sh "$root"
     as_root useradd --create-home --shell /bin/bash tester
     echo 'Defaults env_keep += http_proxy
 tester ALL=(ALL) NOPASSWD: ALL' >"$root/etc/sudoers.d/tester"
@@ -59,22 +60,10 @@ add_debian_12() { # MIRROR
     as_root apt-get -qq update
     as_root apt-get -qq --no-install-recommends install binutils libc6-dev libjansson4/bullseye &>"$root/gcc.log" ||
         { cat "$root/gcc.log" && false; }
-    copy_gcc
-}
-
-# Neither suite has a compiler for C23. This machine's must be installed under a prefix of its own.
-copy_gcc() {
-    local prefix
-    prefix=$(realpath "$(dirname "$(gcc -print-libgcc-file-name)")/../../../..")
-    [[ $prefix != /usr && $prefix != /usr/local ]] || { echo "root.sh: gcc is installed in $prefix, so it cannot be copied" >&2 && false; }
-    mkdir -p "$root$prefix"
-    cp -aT "$prefix" "$root$prefix"
-    printf '#!/bin/sh\nexec %s --sysroot=/ "$@"\n' "$prefix/bin/$(gcc -dumpmachine)-gcc" >"$root/usr/bin/gcc"
-    chmod 755 "$root/usr/bin/gcc"
 }
 
 as_root() {
-    chroot "$root" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive http_proxy="$proxy" "$@"
+    chroot "$root" env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive http_proxy="$proxy" "$@"
 }
 
 # The files that a clone would have. The copy keeps their times, so make compiles only what has changed.
@@ -128,7 +117,7 @@ run_inside() {
     report_cores
     report_memory
     # As after `su`, PATH has a directory that the user cannot read.
-    "${user[@]}" env -i -C $tree HOME=/home/tester USER=tester PATH=/root/bin:/usr/bin:/bin OLDEST_GCC=14 \
+    "${user[@]}" env -i -C $tree HOME=/home/tester USER=tester PATH=/root/bin:/usr/local/bin:/usr/bin:/bin \
         ${proxy:+http_proxy="$proxy"} ${WERROR:+WERROR=1} "$@"
 }
 

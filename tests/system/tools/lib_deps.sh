@@ -17,7 +17,6 @@ user=()
 # Not the user of 40_start_errors.sh, which limits that user's processes.
 [ "$(id -u)" != 0 ] || { user=(setpriv --reuid=61235 --regid=61235 --clear-groups) && chown -R 61235 "$work"; }
 
-export OLDEST_GCC=14 # the tests also run with the compiler of Debian 13, which builds the image
 try() { # ARGUMENT... of make: sets $out, its single line $line, and $code
     out=$("${user[@]}" env -u MAKEFLAGS -u MAKELEVEL -u CC -u LTO -u VARIANT SYSTEM_ROOT="$state/root" TMPDIR="$state" PATH="$work/bin" \
         CPATH="$state/include${CPATH:+:$CPATH}" LDFLAGS="-L$state/lib ${LDFLAGS:-}" \
