@@ -75,7 +75,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: FORCE help all program generated deps locked-build run demo deb dist install install-program uninstall clean
+.PHONY: FORCE help all program generated deps locked-build run demo deb dist man install install-program uninstall clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-18s %s\n", $$1, $$2}' Makefile tests/tests.mk
@@ -240,9 +240,9 @@ $(B)/assets.list: FORCE
 	@echo '$(ASSETS)' | cmp -s - $@ || echo '$(ASSETS)' >$@
 $(B)/assets.c: config/scripts/embed.sh $(ASSETS) $(B)/assets.list
 	@$(call report,GEN  $@)
-	@config/scripts/embed.sh $(ASSETS) >$@.new && $(FINISH)
+	@config/scripts/embed.sh $(@D) $(ASSETS) >$@.new && $(FINISH)
 $(B)/assets.o: $(B)/assets.c $(B)/flags | $(B)/has-headers
-	@$(COMPILE) $(SHARED) -c $< -o $@
+	@$(COMPILE) $(SHARED) --embed-dir=. -c $< -o $@
 -include $(OBJECTS:.o=.d) $(MAIN:.o=.d)
 
 # A thin archive only names its objects, so the linker can tell which of them a test uses.
@@ -264,7 +264,7 @@ HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,p
     $(call in,etcd/api,call call_credential checks counters keys kv range_response range_sender) \
     $(call in,etcd/api,scan watch watch_events writes) \
     $(call in,etcd/proto,arena fast_pack message) $(call in,front,inproc/inproc zmq/fanout) \
-    $(call in,net/http,admission body connection feed host job parse render worker) $(call in,base,text) \
+    $(call in,net/http,admission body connection feed host job parse render sessions worker) $(call in,base,text) \
     $(call in,front/rest,auth credential head options read reply rest rest_session route serve write) \
     $(call in,engine/service/watch,chains watchers watches) \
     $(call in,engine/replica,apply write_quota inspect liveness proposals renewals reports) \
@@ -370,11 +370,14 @@ FISH   = $(TO)/share/fish/vendor_completions.d
 UNITS  = $(TO)/lib/systemd/system
 # The loader finds new libraries in its cache, which only root can write.
 LDCONFIG = $(if $(DESTDIR),,-@PATH="$$PATH:/sbin:/usr/sbin" ldconfig 2>/dev/null || :)
-# The program writes its own completions. After a cross build an emulator or a native one can.
+# The program writes its own completions, and the man page's lists. After a cross build an emulator or a native one can.
 COMPLETER ?= $(PROGRAM)
 MANUALS    = $(patsubst config/%,%,$(wildcard config/docs/*.md config/docs/*.png))
 EXAMPLES   = $(patsubst config/%,%,$(shell find config -path 'config/examples/*' -type f))
 UNIT_FILES = $(notdir $(wildcard config/systemd/*.service config/systemd/*.timer))
+
+man: program ## show the man page
+	@config/scripts/man.sh $(PROGRAM) | man -l -
 
 install: install-program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/local) and LIBDIR, under DESTDIR
 	install -d "$(TO_LIB)/pkgconfig" "$(TO)/include/consens"
@@ -401,8 +404,9 @@ install-program: program
 	    $(COMPLETER) completion bash >"$(BASH)/consens" && \
 	    $(COMPLETER) completion zsh >"$(ZSH)/_consens" && \
 	    $(COMPLETER) completion fish >"$(FISH)/consens.fish" && \
+	    config/scripts/man.sh $(COMPLETER) >"$(MAN)/consens.1" && \
 	    chmod 644 "$(BASH)/consens" "$(ZSH)/_consens" "$(FISH)/consens.fish"; \
-	else echo "No completions were installed: $(COMPLETER) does not run on this machine." \
+	else echo "No completions were installed, and the man page lacks its lists: $(COMPLETER) does not run on this machine." \
 	    "COMPLETER=PROGRAM names a consens that does." >&2; fi
 
 uninstall: ## remove what `make install` put there, with the same PREFIX, LIBDIR and DESTDIR

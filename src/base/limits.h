@@ -167,8 +167,6 @@ enum {
     LIMIT_HTTP_ALL_STRANGERS = 16384,
     // The same of one address. At a limit of connections, further ones close first.
     LIMIT_HTTP_STRANGERS = 256,
-    // The wait for admission while server/http/threads requests are running.
-    LIMIT_HTTP_QUEUE_MS = 1000,
     // Requests that wait for the check of a password; at most a third of the open files.
     // Each takes about 28 KiB, and a large one counts several times.
     LIMIT_HTTP_LOGINS = 2304,

@@ -312,8 +312,7 @@ static const struct cli_command COMMANDS[] = {
       "file is incomplete, or a field would be lost. Consul's locks are left out.\n"
       "Keys whose owner is missing are skipped (exit code 3).\n"
       "It writes batches, each with its own revision. If one fails, it reports the\n"
-      "line and how many keys it wrote, and is safe to repeat.\n"
-      "With --if-absent, the endpoints may be client URLs of etcd's API.\n",
+      "line and how many keys it wrote, and is safe to repeat.\n",
      .takes = TAKES_GUARD,
      .options = cli_import_options,
      .run_client = cli_run_import},
@@ -355,8 +354,7 @@ static const struct cli_command COMMANDS[] = {
      .notes =
       "Shows the status of the first endpoint that responds. A terminal gets one\n"
       "screen: the cluster's health in a sentence, the members and the warnings. The\n"
-      "exit code is 0 whenever a node responds, even if the cluster is unhealthy.\n"
-      "An endpoint may be a client URL of etcd's API.\n",
+      "exit code is 0 whenever a node responds, even if the cluster is unhealthy.\n",
      .operation = OP_STATUS,
      .options = cli_status_options,
      .run_client = cli_run_status},
@@ -367,8 +365,7 @@ static const struct cli_command COMMANDS[] = {
      .notes =
       "Lists the 100 heaviest callers of all nodes, by user and address: live on a\n"
       "terminal until you press q, and once otherwise. Rates are means over 5 to 10 s.\n"
-      "It needs an administrator. An endpoint may be a client URL of etcd's API, and\n"
-      "etcdctl's variables apply.\n"
+      "It needs an administrator. ETCDCTL_ENDPOINTS applies too.\n"
       "\n"
       "  REQUESTS/S   requests\n"
       "  REFUSED/S    refused or failed requests, except at a port's own limits, as on\n"
@@ -383,7 +380,6 @@ static const struct cli_command COMMANDS[] = {
       "A narrow terminal omits columns, first those of zeros. A pipe gets them all,\n"
       "with shorter titles: consens top | cat\n",
      .operation = OP_CALLERS,
-     .options = cli_top_options,
      .run_client = cli_run_top},
     {.name = "brake",
      .about = "limit the request rate of a caller for a time",
@@ -394,7 +390,7 @@ static const struct cli_command COMMANDS[] = {
       "CALLER is USER, ADDRESS or USER@ADDRESS, as \"consens top\" shows it. Each node\n"
       "admits RATE of its requests a second, and refuses the rest with 429. Renewals\n"
       "pass, and open watches go on. A node forgets its brakes when it restarts.\n"
-      "It needs an administrator. An endpoint may be a client URL of etcd's API.\n"
+      "It needs an administrator. ETCDCTL_ENDPOINTS applies too.\n"
       "\n"
       "Exit codes: 0 all nodes have the change, 5 the named ones were not reached.\n",
      .options = cli_brake_options,
@@ -521,12 +517,8 @@ static const struct cli_command COMMANDS[] = {
       "  --local             without a quorum: save the node with the highest\n"
       "                      revision, which may lack acknowledged writes\n"
       "  --timeout TIME      how long to wait for each response. Default: 5s\n"
-      "--endpoints or CONSENS_ENDPOINTS may name client URLs of etcd's API, with:\n"
-      "  --cacert FILE       their CA (or ETCDCTL_CACERT)\n"
-      "  --cert FILE         a client certificate (or ETCDCTL_CERT)\n"
-      "  --key FILE          that certificate's key (or ETCDCTL_KEY)\n"
-      "  --insecure-skip-tls-verify\n"
-      "                      accept any certificate there, as for auto-tls\n"
+      "It also takes the options for endpoints, credentials and certificates that\n"
+      "`consens help get` shows, such as --cacert, --cert and --key.\n"
       "\n"
       "verify checks FILE, and reports its contents and whether damage is repairable.\n"
       "verify and restore also read the snapshots of etcd 3.4 to 3.7. They list what\n"

@@ -7,6 +7,7 @@
 #define CONSENS_CLI_COMMANDS_H
 
 #include "cli/options.h"
+#include "protocol/api/ops.h"
 
 /* Exit codes. config/docs/settings.md explains those of the server. */
 enum {
@@ -43,7 +44,7 @@ struct cli_command {
     // A command has one of these. argv[0] is its name.
     int (*run)(int argc, char **argv);
     int (*run_client)(struct remote *remote); // called by cli_run_client()
-    uint32_t operation; // enum op, which determines a client's options and arguments
+    enum op operation;  // determines a client's options and arguments
     uint32_t takes;     // enum op_takes, if it has no operation
     int key_argument;   // the argument that is a key or a prefix, from 1; 0: none
     bool takes_job;     // the arguments after "--" are a command to run
@@ -69,7 +70,7 @@ extern const struct cli_option cli_member_options[], cli_env_options[],
 extern const struct cli_option cli_status_options[];
 extern const struct cli_option cli_apply_options[], cli_rollback_options[],
     cli_undo_options[];
-extern const struct cli_option cli_edit_options[], cli_top_options[];
+extern const struct cli_option cli_edit_options[];
 extern const struct cli_option cli_bootstrap_options[], cli_brake_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
     cli_init_options[], cli_lock_options[], cli_ready_options[], cli_recover_options[],
@@ -115,6 +116,7 @@ int cli_run_undo(struct remote *remote);
 int cli_run_watch(struct remote *remote);
 int cli_run_whoami(struct remote *remote);
 int cli_keep_members(const struct remote *remote, struct cli_arguments names);
+bool cli_has_keep_options(const struct remote *remote);
 int cli_convert_snapshot(const char *backup, const char *target);
 /* `init` without hosts. `ca` and `first_data` may be NULL. */
 int cli_init_secret(const char *secret, const char *ca, const char *first_data);

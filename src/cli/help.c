@@ -45,7 +45,8 @@ void cli_print_help(const struct cli_command *command)
         text_append(
             &out,
             "\nConnection options, which \"consens help connection\" explains:\n"
-            "  --endpoints, --config, --secret, --token-file, --user, --ca, --timeout\n");
+            "  --endpoints, --config, --secret, --token-file, --user, --ca, --timeout,\n"
+            "  --cacert, --cert, --key, --insecure-skip-tls-verify\n");
     }
     console_print(&out);
 }
@@ -65,6 +66,8 @@ void cli_print_connection_help(void)
               "CONSENS_ENDPOINTS, CONSENS_CONFIG. Only top and brake read\n"
               "ETCDCTL_ENDPOINTS. Without any of these, a command uses\n"
               "/etc/consens/consens.cfg if that exists, and otherwise the default node.\n"
+              "\nAn endpoint may be a client URL of etcd's API. There, ETCDCTL_USER and\n"
+              "ETCDCTL_PASSWORD name the user, unless a token or another user is given.\n"
               "\nA TIME is a duration, such as 500ms, 1.5s, 1h30m or 7d.\n");
     console_print(&out);
 }

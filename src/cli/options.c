@@ -68,7 +68,8 @@ cli_suggest_option(const char *given, const char *const *names, size_t name_coun
     const char *found = nullptr;
     size_t found_count = 0;
     for (size_t i = 0; i < name_count && strlen(name) == 1; i++) {
-        if (names[i][0] == name[0]) {
+        // Nobody means the key of a certificate by -k.
+        if (names[i][0] == name[0] && strcmp(names[i], "key") != 0) {
             found = names[i];
             found_count++;
         }
@@ -142,7 +143,7 @@ static const struct {
     {nullptr, " w write-out detailed format ",
      "--json for output as JSON, with the fields of consens"},
     {nullptr, " http-addr ", "--endpoints LIST"},
-    {nullptr, " cacert ca-file ", "--ca FILE"},
+    {nullptr, " ca-file ", "--ca FILE"},
     {nullptr, " token ", "--token-file FILE, or set CONSENS_TOKEN"},
     {nullptr, " command-timeout dial-timeout ", "--timeout TIME"},
 };

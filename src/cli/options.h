@@ -13,7 +13,7 @@
 
 #include <stddef.h>
 
-enum { OPTIONS_MAX = 28 };
+enum { OPTIONS_MAX = 32 };
 
 struct cli_list { // the values of an option that may be repeated
     const char *values[LIMIT_USER_GRANTS];
@@ -37,12 +37,14 @@ struct cli_option {
     const char *help;     // lines, without the last newline; NULL: the prose describes it
     uint32_t subcommands; // for a command that filters its table
     char letter;          // of a flag that also has a short form, such as -l; or 0
+    bool is_key;          // its value is a key or a prefix, which the shell completes
 };
 
 // Initializes `offset` and `kind`, so `help` may follow it.
 // clang-format off
-#define CLI_FIELD(type, field)                                                           \
-    .offset = offsetof(type, field),                                                     \
+#define CLI_FIELD(type, field) CLI_FIELD_AT(0, type, field)
+#define CLI_FIELD_AT(base, type, field)                                                  \
+    .offset = (base) + offsetof(type, field),                                            \
     .kind = _Generic(((type *)nullptr)->field, bool: CLI_FLAG, const char *: CLI_VALUE,  \
                      struct cli_list: CLI_LIST, struct cli_optional: CLI_OPTIONAL)
 // clang-format on

@@ -27,7 +27,7 @@ void complete_silently(struct calls *calls, struct consens_future *future)
 static void amend(struct consens_answer *answer, const struct consens_future *future)
 {
     answer->try_count = future->call.try_count;
-    if (future->request->base.consistency != CONSENS_LOCAL) {
+    if (future->request->base.consistency != REQUEST_LOCAL) {
         answer->lag_ms = 0; // only a local read can be stale
     }
     // A stored response omits a large previous value without saying so.

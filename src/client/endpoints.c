@@ -170,7 +170,7 @@ static void look_up(void *data)
     if (endpoint->locate != nullptr && host->count > 0) {
         const uint64_t since_ms = clock_now_ms();
         endpoint->locate(endpoint, host);
-        host->located_ms += (uint32_t)(clock_now_ms() - since_ms);
+        host->located_ms = (uint32_t)(clock_now_ms() - since_ms);
         lookup->endpoint.is_located_again = true;
     }
 }

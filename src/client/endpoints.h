@@ -27,9 +27,11 @@ struct endpoint {
     struct address address;    // may be a host name
     endpoint_locator *locate;  // NULL: `address` is the client port
     const char *advice;        // a constant sentence that follows its error; or NULL
-    uint64_t probed_ms;    // when the process began to ask its URLs; 0: the client begins
-    bool has_path;         // a proxy serves the node under it
-    bool has_credential;   // for `locate`: the port must speak CURVE
+    bool has_path;             // a proxy serves the node under it
+    bool has_credential;       // for `locate`: the port must speak CURVE
+    bool prefers_tls;          // for `locate`: without a scheme, it is https://
+    bool has_password;     // for `locate`: without a scheme, the user expects encryption
+    bool takes_older;      // for `locate`: also a client URL of the last release will do
     bool is_located_again; // for `locate`: an earlier result has led nowhere
     // For the addresses of `locate` that do not begin with tcp://; NULL: it must give none.
     const struct transport *transport;

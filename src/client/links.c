@@ -55,7 +55,6 @@ set_endpoint(struct links *links, struct host_name *name, const struct endpoint 
     bool is_url = endpoint->locate != nullptr;
     bool is_name = is_url || endpoint->address.name[0] != '\0';
     const uint64_t now_ms = clock_now_ms();
-    const uint64_t since_ms = endpoint->probed_ms != 0 ? endpoint->probed_ms : now_ms;
     // With a path, its host and port do not tell the survey which node it is (is_among()).
     const bool may_wait = is_url && name != links->names && !endpoint->has_path;
     *name = (struct host_name){.endpoint = *endpoint,
@@ -64,7 +63,7 @@ set_endpoint(struct links *links, struct host_name *name, const struct endpoint 
                                .count = name->count,
                                .must_look_up = is_name,
                                .due_ms = may_wait ? now_ms + DEFERRAL_MS : 0,
-                               .awaited_ms = is_url ? since_ms : 0};
+                               .awaited_ms = is_url ? now_ms : 0};
     links->address_count += is_url ? 1 : 0;
     for (uint32_t i = 0; i < name->count; i++) {
         struct link *link = &links->items[name->first + i];

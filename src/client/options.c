@@ -43,7 +43,7 @@ void consens_request_set_condition(consens_request_t *request,
                        "only a request that changes a key has conditions");
         return;
     }
-    request->base.command.condition = condition;
+    request->base.command.condition = (enum command_condition)condition;
     request->base.command.condition_revision =
         condition == CONSENS_IF_REVISION ? revision : 0;
 }

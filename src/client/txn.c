@@ -155,7 +155,7 @@ void consens_txn_if_range_bytes(consens_request_t *txn,
 /* Whether a part has options that only the whole transaction can have. */
 static bool has_own_options(const struct consens_request *request)
 {
-    return request->base.command.condition != CONSENS_ALWAYS ||
+    return request->base.command.condition != COMMAND_ALWAYS ||
            request->base.wait_ms != 0 || request->base.command.fence.bytes > 0 ||
            request->base.command.once.bytes > 0 || request->base.past.revision != 0 ||
            request->base.min_revision != 0 ||

@@ -10,6 +10,7 @@
 #ifndef CONSENS_CONFIG_SETTINGS_H
 #define CONSENS_CONFIG_SETTINGS_H
 
+#include "base/log.h"
 #include "config/environment.h"
 #include "config/etcd/as_etcd.h"
 
@@ -123,8 +124,8 @@ struct settings {
     uint64_t budget_bytes;       // of the whole process (base/limits/memory.h); likewise
     uint64_t heartbeat_ms;
     uint64_t progress_interval_ms; // of etcd's progress notifications; 0: not set
-    uint32_t log_level;            // enum log_level
-    char step_trace[1024];         // file that traces the steps of the core, or ""
+    enum log_level log_level;
+    char step_trace[1024]; // file that traces the steps of the core, or ""
     struct as_etcd as_etcd;
     const struct fault_switch *faults; // NULL, except in nodes of `consens dev`
     bool has_random_ports;             // `consens dev --port 0` has just chosen them

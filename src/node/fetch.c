@@ -123,6 +123,19 @@ static void trust_secrets(SSL_CTX *context, const struct secrets *secrets)
     buffer_fini(&file);
 }
 
+static bool use_certificate(SSL_CTX *context,
+                            const struct fetch_trust *trust,
+                            struct error *out_error)
+{
+    const char *key = trust->key != nullptr ? trust->key : trust->certificate;
+    static char no_passphrase[] = ""; // without one, OpenSSL would prompt
+    SSL_CTX_set_default_passwd_cb_userdata(context, no_passphrase);
+    return (SSL_CTX_use_certificate_chain_file(context, trust->certificate) == 1 &&
+            SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1) ||
+           error_set(out_error, "cannot read a certificate from %s and its key from %s",
+                     trust->certificate, key);
+}
+
 SSL_CTX *fetch_new_trusted(const struct fetch_trust *trust, struct error *out_error)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
@@ -130,8 +143,9 @@ SSL_CTX *fetch_new_trusted(const struct fetch_trust *trust, struct error *out_er
         (void)error_set(out_error, "OpenSSL cannot start TLS; check its configuration");
         return nullptr;
     }
-    if (trust->file != nullptr && SSL_CTX_load_verify_file(context, trust->file) != 1) {
-        (void)error_set(out_error, "cannot read a CA from %s", trust->file);
+    if ((trust->file != nullptr && SSL_CTX_load_verify_file(context, trust->file) != 1 &&
+         !error_set(out_error, "cannot read a CA from %s", trust->file)) ||
+        (trust->certificate != nullptr && !use_certificate(context, trust, out_error))) {
         SSL_CTX_free(context);
         return nullptr;
     }
@@ -144,43 +158,20 @@ SSL_CTX *fetch_new_trusted(const struct fetch_trust *trust, struct error *out_er
     return context;
 }
 
-static bool use_certificate(SSL_CTX *context,
-                            const struct fetch_request *request,
-                            struct error *out_error)
-{
-    const char *key = request->key != nullptr ? request->key : request->certificate;
-    static char no_passphrase[] = ""; // without one, OpenSSL would prompt
-    SSL_CTX_set_default_passwd_cb_userdata(context, no_passphrase);
-    return (SSL_CTX_use_certificate_chain_file(context, request->certificate) == 1 &&
-            SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1) ||
-           error_set(out_error, "cannot read a certificate from %s and its key from %s",
-                     request->certificate, key);
-}
-
 /* The caller frees it. NULL: it has failed. */
 static SSL_CTX *new_context(const struct fetch_request *request, struct error *out_error)
 {
     struct secrets one = {.count = 1};
-    struct fetch_trust trust = {};
+    struct fetch_trust trust = {.certificate = request->certificate, .key = request->key};
     if (request->trusted != nullptr) {
         CHECK(SSL_CTX_up_ref(request->trusted) == 1);
         return request->trusted;
-    }
-    if (request->verifies) {
-        trust.file = request->authority;
-        trust.has_system = request->authority == nullptr;
     }
     if (request->secret != nullptr) {
         one.lines[0] = *request->secret;
         trust.secrets = &one;
     }
-    SSL_CTX *context = fetch_new_trusted(&trust, out_error);
-    if (context != nullptr && request->certificate != nullptr &&
-        !use_certificate(context, request, out_error)) {
-        SSL_CTX_free(context);
-        return nullptr;
-    }
-    return context;
+    return fetch_new_trusted(&trust, out_error);
 }
 
 /* OpenSSL checks neither the name nor the IP address of a certificate by default. */
@@ -204,7 +195,7 @@ static enum fetch_outcome shake_hands(struct fetch_connection *connection,
                                       bool *out_lacks_tls,
                                       struct error *out_error)
 {
-    const bool checks_host = request->verifies || request->trusted != nullptr;
+    const bool checks_host = request->trusted != nullptr;
     const bool verifies = checks_host || request->secret != nullptr;
     SSL *ssl = nullptr;
     SSL_CTX *context = new_context(request, out_error);
@@ -238,10 +229,10 @@ static enum fetch_outcome shake_hands(struct fetch_connection *connection,
         (void)error_set(out_error, "its certificate is not valid at this time; check the "
                                    "clocks of both machines");
     } else if (result != X509_V_OK && checks_host) {
-        (void)error_set(out_error,
-                        "its certificate is refused (%s); check %s and the host",
-                        X509_verify_cert_error_string(result),
-                        request->verifies ? "--cacert" : "--ca or CONSENS_CA,");
+        (void)error_set(
+            out_error,
+            "its certificate is refused (%s); check the host, and --ca or CONSENS_CA, or --cacert or ETCDCTL_CACERT",
+            X509_verify_cert_error_string(result));
     } else if (result != X509_V_OK) {
         (void)error_set(
             out_error,
@@ -275,10 +266,6 @@ static void put_request(struct cs_buffer *out, const struct fetch_request *reque
         const struct token root = secret_root_token(request->secret);
         token_format(&root, credential);
         field = "Authorization: Bearer ";
-    } else if (request->token != nullptr && request->token[0] != '\0' &&
-               (request->is_https || !request->is_token_secret)) {
-        (void)snprintf(credential, sizeof credential, "%s", request->token);
-        field = "Authorization: Bearer ";
     } else if (request->login != nullptr) {
         (void)EVP_EncodeBlock((uint8_t *)credential, (const uint8_t *)request->login,
                               (int)strnlen(request->login, FETCH_LOGIN_BYTES));
@@ -293,8 +280,7 @@ static void put_request(struct cs_buffer *out, const struct fetch_request *reque
                        request->address.port);
     }
     const struct cs_view prefix = find_prefix(request);
-    const struct cs_view body =
-        request->body != nullptr ? view_of_text(request->body) : request->bytes;
+    const struct cs_view body = request->bytes;
     text_append(out, body.data != nullptr ? "POST " : "GET ");
     buffer_append(out, prefix.data, prefix.bytes);
     text_format(out, "%s HTTP/1.1\r\nHost: %s\r\nUser-Agent: consens\r\n%s",

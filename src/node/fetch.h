@@ -43,6 +43,8 @@ struct fetch_trust {               // the CAs that may have signed a server's ce
     const char *file;              // even an intermediate; or NULL
     const struct secrets *secrets; // or NULL
     bool has_system;
+    const char *certificate; // as in struct fetch_request
+    const char *key;
 };
 
 struct fetch_request {
@@ -57,14 +59,10 @@ struct fetch_request {
     const char *login;       // NAME:PASSWORD for HTTP Basic, instead of a token; or NULL
     const char *certificate; // the PEM file of a client certificate; or NULL
     const char *key;         // NULL: it is in that file
-    const char *body;        // makes it a POST; or NULL
-    const char *token;       // instead of the secret's; or NULL or ""
-    bool is_token_secret;    // it is sent only over HTTPS
-    bool verifies;           // the server's certificate, for the URL's host
-    const char *authority;   // a PEM file; NULL: the CAs of the system
-    SSL_CTX *trusted;        // of fetch_new_trusted(), instead of those two; or NULL
-    struct cs_view fields;   // further header lines
-    struct cs_view bytes;    // a binary body, instead of `body`
+    // Of fetch_new_trusted(), instead of those two. It verifies the server for the URL's host.
+    SSL_CTX *trusted;
+    struct cs_view fields;         // further header lines
+    struct cs_view bytes;          // a body, which makes it a POST
     const struct fetch_sink *sink; // or NULL
     struct fetch_connection *kept; // or NULL
 };

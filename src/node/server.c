@@ -352,7 +352,7 @@ int server_run(const struct settings *settings, const char *version)
     struct settings current = *settings;
     struct error error = {};
     pid_cache_start();
-    log_set_level((enum log_level)settings->log_level);
+    log_set_level(settings->log_level);
     if (!open_keyring(&current, &error)) {
         return fail(&error, EXIT_CONFIGURATION);
     }

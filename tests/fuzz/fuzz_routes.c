@@ -376,7 +376,7 @@ static size_t serve(struct mg_connection *conn,
     struct connection connection = {.descriptor = ends[0],
                                     .head_bytes = sent.bytes - conn->body.bytes};
     buffer_append(&connection.input, sent.data, sent.bytes);
-    struct feed feed = {.worker = worker_new(&http, 0),
+    struct feed feed = {.worker = worker_new(&http),
                         .test = FEED_PASSED,
                         .serving = &connection,
                         .parser.base = conn->head};
@@ -415,8 +415,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
                                .version = "1-fuzz",
                                .progress = &progress};
     http = (struct http){.settings = &settings,
-                         .fronts = {.handler = &rest_handler, .context = &rest},
-                         .pools = {{.size = 4}, {.size = 4}}};
+                         .fronts = {.handler = &rest_handler, .context = &rest}};
     struct mg_connection conn;
     set_up_settings();
     parse_allow_tabs();

@@ -563,7 +563,7 @@ static enum cs_status run(struct model *model,
                           struct cs_buffer *out)
 {
     const struct operation *op = &command->op;
-    switch (op->number) {
+    switch ((int)op->number) {
     case OP_TXN: {
         const struct branches branches = unpack(command);
         return run_txn(model, &branches, time_ms, out);

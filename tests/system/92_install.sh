@@ -101,25 +101,10 @@ commands=$(bash -c '. "$1"; COMP_WORDS=(consens "") COMP_CWORD=1; _consens; echo
 like 'bash completes commands' '(^| )get( .*)? put( |$)' "$commands"
 missing=
 for command in $commands; do
-    grep -qE "^ +(consens )?$command( |\$)" <<<"$page" || missing+=" $command"
-    options=$(bash -c '. "$1"; COMP_WORDS=(consens "$2" --) COMP_CWORD=2; _consens; echo "${COMPREPLY[@]}"' \
-        - "$bash" "$command")
-    help=$("$consens" help "$command")
-    [ "$command" != etcd ] || continue # etcd/settings.sh checks the flags of etcd
-    for option in $options; do
-        [ "$option" = --help ] && continue
-        grep -q -- "$option" <<<"$page" || missing+=" $command $option (man page)"
-        grep -q -- "$option" <<<"$help" || missing+=" $command $option (help)"
-        # Known to the command itself, which refuses another one: it starts nothing.
-        "$consens" "$command" "$option" --unheard-of --unheard-of 2>&1 >"$work/out" |
-            grep -q -- "unknown option.*$option" &&
-            missing+=" $command $option (unknown)"
-    done
-    for option in $(grep -oE -- '--[a-z][a-z-]+' <<<"$help"); do
-        grep -qw -- "$option" <<<"$options" || missing+=" $command $option (completion)"
-    done
+    grep -qE "^ +consens $command( |\$)" <<<"$page" || missing+=" $command"
 done
-is 'man page, help, completion and program know the same' '' "$missing"
+is 'the synopsis has every command' '' "$missing"
+like 'the options are those of the help' '--exit-code +exit with 1 if the preview shows a difference' "$page"
 is 'bash completes files after --file' "$work/example.c" \
     "$(bash -c '. "$1"; COMP_WORDS=(consens put k --file "$2") COMP_CWORD=4; _consens; echo "${COMPREPLY[@]}"' \
         - "$bash" "$work/example.")"

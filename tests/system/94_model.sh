@@ -3,6 +3,7 @@
 # their disks for that, so there is time for more requests.
 #
 #    SEED=7 REQUESTS=100000 bash tests/system/94_model.sh
+# long model: REQUESTS=100000
 . "$(dirname "$0")/lib.sh"
 limit=(--seconds 4)
 [ -n "${REQUESTS:-}" ] && limit=(--requests "$REQUESTS")

@@ -81,6 +81,23 @@ tier_check_full() {
 
 # Fixed inputs only. A step builds what it needs beyond the prerequisite, so it can run alone. Cut a
 # step in two when it takes more than half of its 20 minutes on two idle cores.
+# long_forms SCRIPT...: a step for each line `# long NAME: VARIABLE=VALUE...` in their heads. The shell expands the values.
+long_forms() {
+    local script name variables
+    while IFS=: read -r script name variables; do
+        step "${name#'# long '}" counts bash -aec "$variables; exec bash $script"
+    done < <(grep -H '^# long [a-z0-9-]*:' "$@")
+}
+
+# All that a folder of tests/system has beyond `make check`.
+tier_subject() {
+    local scripts=(tests/system/"$SUBJECT"/*.sh)
+    be_strict
+    prerequisite build "${locked[@]}" programs released
+    ! grep -q '^# needs:' "${scripts[@]}" || step slow counts "${make[@]}" ONLY="$SUBJECT/*" system-beyond
+    long_forms "${scripts[@]}"
+}
+
 tier_check_release() {
     local piece pieces=12
     local debian13=(tests/deploy/systems/root.sh debian13 --online)
@@ -94,24 +111,12 @@ tier_check_release() {
     step client-sim counts build/release/tests/unit/test_client_simulation 1 2000
     step system-slow counts "${make[@]}" 'EXCEPT=advice/*' system-slow
     step advice counts "${make[@]}" 'ONLY=advice/*' system-slow
+    long_forms tests/system/*.sh tests/system/*/*.sh
     step models counts "${make[@]}" models
-    step model counts env REQUESTS=100000 bash tests/system/94_model.sh
-    step judge counts env REQUESTS=50000 bash tests/system/etcd/judge.sh
-    step judge-more counts env SEED=3 REQUESTS=50000 bash tests/system/etcd/judge.sh
-    step judge-auth counts env REQUESTS=20000 bash tests/system/etcd/auth_judge.sh
-    step judge-auth-newer counts env ETCD=testing SEED=2 REQUESTS=20000 bash tests/system/etcd/auth_judge.sh
-    step judge-newer counts env ETCD=testing SEED=2 REQUESTS=50000 bash tests/system/etcd/judge.sh
-    step judge-newer-more counts env ETCD=testing SEED=4 REQUESTS=50000 bash tests/system/etcd/judge.sh
     step newer-nghttp2 counts tests/tools/newer_nghttp2.sh
     step lock-orders counts build/release/tests/unit/test_etcd_lock_orders 1 3000
     step robust counts "${make[@]}" ROBUST_SECONDS=300 SEED=2 SECURE=1 robust
     step etcd-files counts build/release/tests/unit/test_etcdfile_writer 1 2000
-    step etcd-snapshots counts env ETCD_DIRECTORY=testing FAULTS=all bash tests/system/etcd/snapshots.sh
-    step etcd-snapshots-large counts env KEYS=150000 VALUE_BYTES=7000 bash tests/system/etcd/snapshots.sh
-    step etcd-snapshots-many counts env KEYS=10000000 VALUE_BYTES=16 bash tests/system/etcd/snapshots.sh
-    step backups-ext4 counts env FILE_SYSTEM=ext4 bash tests/system/backups/space.sh
-    step backups-xfs counts env FILE_SYSTEM=xfs bash tests/system/backups/space.sh
-    step patroni counts env FAULTS=all bash tests/system/etcd/patroni.sh
     step kubernetes counts "${make[@]}" PARTS=run kubernetes
     step kubernetes-large counts "${make[@]}" PARTS=large kubernetes # needs 10 GB of memory
     for piece in kill hang power disk full restart; do
@@ -119,25 +124,6 @@ tier_check_release() {
     done
     step upgrade-at-work counts tests/deploy/kubernetes/upgrade.sh
     step large-restore counts build/release/tests/unit/test_etcdfile_memory 2000
-    # shellcheck disable=SC2016 # the step fetches that etcd
-    step accounts-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && USERS=1000 bash tests/system/swap/move_accounts.sh'
-    # shellcheck disable=SC2016 # likewise
-    step restore-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && bash tests/system/restores/restore_etcd.sh'
-    step takeover counts env FAULTS=all bash tests/system/swap/takeover.sh
-    # shellcheck disable=SC2016 # the step fetches that etcd
-    step takeover-newer-etcd counts bash -c 'ETCD_BIN=$(tests/tools/etcd.sh) FAULTS=all bash tests/system/swap/takeover.sh'
-    step takeover-crashes counts env FAULTS=all PARTS='crash renames full' bash tests/system/swap/takeover_crashes.sh
-    step takeover-failures counts env FAULTS=all PARTS='broken three' bash tests/system/swap/takeover_crashes.sh
-    step takeover-fetches counts env FAULTS=all PARTS='lagging left' bash tests/system/swap/takeover_crashes.sh
-    for system in ext4 xfs btrfs; do
-        step "own-space-$system" counts env FILE_SYSTEMS="$system $system $system" bash tests/system/disks/own_space.sh
-    done
-    step swap-history counts env CELLS='*' bash tests/system/swap/history.sh
-    step swap-advice counts env PARTS=all bash tests/system/swap/advice.sh
-    step swap-refusals counts env FAULTS=all bash tests/system/swap/refusals.sh
-    step swap counts env SEED=0 TRIALS=100 bash tests/system/swap/live.sh
-    # shellcheck disable=SC2016 # the step fetches that etcd
-    step swap-newer-etcd counts bash -c 'ETCD_BIN=$(tests/tools/etcd.sh) SEED=100 TRIALS=100 bash tests/system/swap/live.sh'
     step move-at-work counts tests/deploy/kubernetes/move.sh
     step kubeadm counts tests/deploy/kubernetes/kubeadm.sh
     step chart counts tests/deploy/containers/helm.sh files life
@@ -146,30 +132,11 @@ tier_check_release() {
     step chart-rescue counts tests/deploy/containers/helm.sh rescue
     step dockerfile counts tests/deploy/containers/dockerfile.sh
     step dockerfile-static counts tests/deploy/containers/dockerfile.sh static
-    step many-watches counts env CONNECTIONS=17500 WATCHES=500000 bash tests/system/watches/many_watches.sh
-    step slow-disks counts env SYNC_MS=2000 FAULTS=all bash tests/system/disks/slow_disks.sh
-    step waiting-nodes counts env FAULTS=all bash tests/system/restores/recover_while_nodes_wait.sh
-    step undo counts env KEYS=100000 bash tests/system/restores/undo.sh
-    step rollback counts env KEYS=100000 bash tests/system/rollback/rules.sh
-    step erase-search counts env ROUNDS=40 bash tests/system/times/erase_search.sh
-    step rollback-model counts env ROUNDS=100 bash tests/system/rollback/model.sh
-    step rejoin counts env FAULTS=all bash tests/system/members/rejoin.sh
-    step maintenance counts env FAULTS=all bash tests/system/maintenance/streams.sh
-    step data-of-older counts env RELEASES='0.6.0 0.7.0 0.8.0 0.9.0' bash tests/system/released/pinned_data.sh
-    step recover-older counts env FORMATS=all bash tests/system/restores/recover_released.sh
-    step bootstrap-crashes counts env ROUNDS=60 bash tests/system/restores/bootstrap_crashes.sh
-    step interrupted counts env FAULTS=all bash tests/system/start/interrupted.sh
     step mistakes-a-to-h counts "${make[@]}" TRIES=10 ONLY='[a-h]*' mistakes
     step mistakes-i-to-z counts "${make[@]}" TRIES=10 ONLY='[i-z]*' mistakes
-    for piece in c python javascript go; do
-        step "examples-$piece" counts env FORM=long LANGUAGES=$piece bash tests/system/examples/run.sh
-        step "examples-broken-$piece" counts env FORM=broken LANGUAGES=$piece bash tests/system/examples/run.sh
-    done
     step ui counts "${make[@]}" ui
     step proxies counts tests/ui/run.sh proxies
     step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
-    step shares counts env SHARES= "${make[@]}" ONLY=neighbors/shares system-full
-    step refusals counts env ROWS='*' bash tests/system/neighbors/refusals.sh
 
     step dist-archives counts "${with_dist[@]}" tests/deploy/dist_archives.sh
     step dist-again-amd64 counts "${with_dist[@]}" "${debian13[@]}" sudo tests/deploy/dist_again.sh amd64
@@ -256,6 +223,10 @@ case $is_listing$1 in
 test) has_room "$1" 700 300 ;;
 *) has_room "$1" 700 4000 ;;
 esac || { echo '0 passed, 1 failed' && exit 1; }
+if [ "$1" = check-release ] && [ -n "${SUBJECT:-}" ]; then
+    [ -d "tests/system/$SUBJECT" ] || { echo "SUBJECT=$SUBJECT: tests/system has no such folder" >&2 && exit 2; }
+    set -- subject "${@:2}" # it keeps no stamps, because it follows a change
+fi
 case $is_listing$1 in
 1*) list_tier "$@" ;;
 check-release) resume_tier "$@" ;;

@@ -95,18 +95,6 @@ static void options_may_precede_the_command(void **state)
     }
 }
 
-static void a_password_needs_a_scheme_to_go_unencrypted(void **state)
-{
-    (void)state;
-    scratch_run(cli_main,
-                (const char *const[]){"consens", "get", "k", "--user=a:hidden",
-                                      "--timeout=1ms",
-                                      "--endpoints=http://127.0.0.1:1,127.0.0.1:1", NULL},
-                &run);
-    assert_int_equal(run.code, 6);
-    assert_non_null(strstr(run.err, "would send the password unencrypted"));
-}
-
 static void only_advised_commands_get_the_connection_options(void **state)
 {
     (void)state;
@@ -167,7 +155,6 @@ int main(void)
         cmocka_unit_test(an_unknown_command_gets_the_nearest_name),
         cmocka_unit_test(words_of_other_stores_get_our_command),
         cmocka_unit_test(options_may_precede_the_command),
-        cmocka_unit_test(a_password_needs_a_scheme_to_go_unencrypted),
         cmocka_unit_test(only_advised_commands_get_the_connection_options),
         cmocka_unit_test(commands_of_later_releases_are_unknown),
         cmocka_unit_test(every_command_answers_help),

@@ -17,6 +17,10 @@
 #define BARE        "{\"key\":\"YQ==\",\"mod_revision\":2}"
 #define FULL        "{\"key\":\"YQ==\",\"mod_revision\":2,\"value\":\"MQ==\"}"
 
+static const struct import_options NO_OPTIONS = {};
+static const struct import_options ALL_LOSSES = {.allows_partial = true,
+                                                 .has_empty_values = true};
+
 static struct error check_text(const char *text, const struct remote *remote)
 {
     char copy[4096];
@@ -38,10 +42,8 @@ static struct error check_text(const char *text, const struct remote *remote)
 static void an_incomplete_file_is_refused_unless_an_option_accepts_it(void **state)
 {
     (void)state;
-    static const struct remote plain;
-    static const struct remote lenient = {
-        .allows_empty = true,
-        .import = {.allows_partial = true, .has_empty_values = true}};
+    static const struct remote plain = {.own = &NO_OPTIONS};
+    static const struct remote lenient = {.allows_empty = true, .own = &ALL_LOSSES};
     static const char *const rows[][2] = {
         {MIDDLE FIRST MIDDLE LAST(3) MIDDLE LAST(2) FIRST, nullptr},
         {MIDDLE LAST(3), "line 2 of f: the export's first line is missing"},
@@ -97,7 +99,7 @@ static bool draw_export(uint64_t *seed, struct cs_buffer *out, bool loses_lines)
 static void an_export_that_has_lost_any_lines_is_refused_among_others(void **state)
 {
     (void)state;
-    static const struct remote plain;
+    static const struct remote plain = {.own = &NO_OPTIONS};
     for (uint64_t round = 0, seed = 1; round < 3000; round++) {
         struct cs_buffer text = {};
         const uint32_t count = 1 + draw_below(&seed, 3);

@@ -156,7 +156,7 @@ static void serve_txn(struct locking *locking, const struct fake_call *call)
 static void serve(struct locking *locking, const struct fake_call *call)
 {
     struct response reply = {.result.status = CS_OK, .revision = CREATED};
-    switch (call->request.command.op.number) {
+    switch ((int)call->request.command.op.number) {
     case OP_READY:
     case OP_CANCEL:
         return;

@@ -113,7 +113,6 @@ static void a_port_is_never_guessed(void **state)
         {"10.0.0.1:80", "\xff", "write tcp://"},
         {"10.0.0.1:80", "HTTP/1.1 400 \r\n\r\n{\"code\":\"malformed\"}", "https://"},
         {"10.0.0.1:80", "HTTP/1.1 400 \r\n\r\n{\"code\":3}", "https://"},
-        {"10.0.0.1:80", "HTTP/1.1 404 \r\n\r\n{\"code\":5}", "port of etcd's API"},
         {"10.0.0.1:80", OK "This site accepts only HTTPS", "like a consens node"},
     };
     (void)state;
@@ -155,6 +154,25 @@ static void an_advertised_port_is_a_candidate_beside_the_listen_port(void **stat
     assert_non_null(strstr(untagged.error, "http-advertise and client-advertise"));
 }
 
+static void a_password_needs_a_scheme_to_go_unencrypted(void **state)
+{
+    struct endpoints list;
+    struct error error = {};
+    struct host host;
+    (void)state;
+    assert_true(endpoints_parse_with(url_read_endpoint, "http://10.0.0.1:3,10.0.0.1:3",
+                                     &list, &error));
+    struct fetch_response live =
+        fetch_parse(view_of_text(LIVE("0.0.0.0:3", "0.0.0.0:23", "null")));
+    for (size_t i = 0; i < list.count; i++) {
+        list.items[i].has_password = true;
+        url_take_response(&list.items[i], &list.items[i].address, &live, &host);
+        assert_int_equal(host.count, i == 0);
+        assert_int_equal(strstr(host.error, "password unencrypted") != nullptr, i == 1);
+    }
+    json_decref(live.body);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -163,6 +181,7 @@ int main(void)
         cmocka_unit_test(a_malformed_url_fails_the_whole_list),
         cmocka_unit_test(the_reported_port_is_used_at_the_address_that_responded),
         cmocka_unit_test(a_port_is_never_guessed),
+        cmocka_unit_test(a_password_needs_a_scheme_to_go_unencrypted),
         cmocka_unit_test(an_advertised_port_is_a_candidate_beside_the_listen_port),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

@@ -2,7 +2,6 @@
  * The handler without a server. This file replaces etcd/api: a test says what the next turn of
  * the link does to the call.
  */
-#include "etcd/api/status_pages.h"
 #include "etcd/gateway/gateway.h"
 
 #include "base/limits/memory.h"
@@ -56,12 +55,6 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
 }
 
 const struct etcd_method etcd_metrics_page = {.request = &pb__empty__descriptor};
-const struct etcd_method etcd_callers_page = {.request = &pb__put_request__descriptor};
-const struct etcd_method etcd_status_page = {.request = &pb__put_request__descriptor};
-const struct etcd_method etcd_members_page = {.request = &pb__put_request__descriptor};
-const struct etcd_method etcd_brake_page = {.request = &pb__put_request__descriptor};
-const struct etcd_method etcd_backup_page = {.request = &pb__empty__descriptor};
-const struct etcd_method etcd_local_backup_page = {.request = &pb__empty__descriptor};
 const struct etcd_method etcd_local_probe = {.request = &pb__empty__descriptor};
 const struct etcd_method etcd_full_probe = {.request = &pb__empty__descriptor};
 
@@ -553,16 +546,16 @@ static void a_stranger_gets_no_admission_and_no_link(void **state)
         const struct http_reply *reply = ask(cases[i].path, "{}", succeed);
         assert_true(reply->status == 401 && reply->is_stranger &&
                     reply->stream == nullptr);
-        assert_true(plan.pool == HTTP_POOL_NONE && plan.body_name == nullptr);
+        assert_true(plan.wait == HTTP_WAITS_NEVER && plan.body_name == nullptr);
     }
     assert_true(ask("/v3/login", "{}", succeed)->is_stranger);
-    assert_true(plan.is_stranger && plan.pool == HTTP_POOL_NONE &&
+    assert_true(plan.is_stranger && plan.wait == HTTP_WAITS_NEVER &&
                 plan.body_bytes_max <= 4096);
 
     set_field("Authorization", "good");
     request.is_stranger = true;
     assert_false(ask("/v3/put", "{}", succeed)->is_stranger);
-    assert_int_equal(plan.pool, HTTP_POOL_REGULAR);
+    assert_int_equal(plan.wait, HTTP_WAITS_BRIEFLY);
 }
 
 int main(void)

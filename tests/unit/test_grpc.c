@@ -318,17 +318,17 @@ static void a_thread_may_fill_a_quota_but_yields_to_one_that_waits(void **state)
     struct node_quotas quotas = {.thread_count = 2};
     struct thread_state busy = {.quotas = &quotas};
     struct thread_state other = {.quotas = &quotas};
-    assert_true(node_quotas_take(&busy, QUOTA_POOLED, 4, true));
+    assert_true(node_quotas_take(&busy, QUOTA_ASKING, 4, true));
     assert_false(node_quotas_must_wake(&busy));
-    assert_false(node_quotas_take(&busy, QUOTA_POOLED, 1, false));
-    assert_false(node_quotas_take(&other, QUOTA_POOLED, 1, false));
-    node_quotas_release(&busy, QUOTA_POOLED, 2);
-    assert_false(node_quotas_take(&busy, QUOTA_POOLED, 1, true));
+    assert_false(node_quotas_take(&busy, QUOTA_ASKING, 1, false));
+    assert_false(node_quotas_take(&other, QUOTA_ASKING, 1, false));
+    node_quotas_release(&busy, QUOTA_ASKING, 2);
+    assert_false(node_quotas_take(&busy, QUOTA_ASKING, 1, true));
     assert_true(node_quotas_must_wake(&busy));
     node_quotas_withdraw(&other);
-    assert_true(node_quotas_take(&other, QUOTA_POOLED, 1, true));
-    assert_true(node_quotas_take(&busy, QUOTA_POOLED, 1, true));
-    assert_int_equal(quotas.taken[QUOTA_POOLED], 4);
+    assert_true(node_quotas_take(&other, QUOTA_ASKING, 1, true));
+    assert_true(node_quotas_take(&busy, QUOTA_ASKING, 1, true));
+    assert_int_equal(quotas.taken[QUOTA_ASKING], 4);
 }
 
 // Hands over a connection that has sent `frames`.
@@ -380,7 +380,7 @@ static void the_threads_replace_strangers_drain_and_stop(void **state)
     static struct progress progress;
     fake.is_secure = true;
     descriptors_set_pool(2);
-    struct grpc *grpc = grpc_start(&(struct grpc_setup){.handler = &fake_handler,
+    struct grpc *grpc = grpc_start(&(struct grpc_setup){.fronts = &fake_fronts,
                                                         .progress = &progress,
                                                         .thread_count = 3,
                                                         .has_strangers = true});
@@ -420,7 +420,7 @@ static void the_largest_stranger_is_closed_at_their_limit_of_memory(void **state
     static struct progress progress;
     fake.is_secure = true;
     descriptors_set_pool(LIMIT_OPEN_FILES);
-    struct grpc *grpc = grpc_start(&(struct grpc_setup){.handler = &fake_handler,
+    struct grpc *grpc = grpc_start(&(struct grpc_setup){.fronts = &fake_fronts,
                                                         .progress = &progress,
                                                         .thread_count = 3,
                                                         .has_strangers = true});
@@ -480,7 +480,7 @@ static void beyond_the_budget_a_connection_loses_its_reads_first(void **state)
     fake.is_secure = false;
     descriptors_set_pool(LIMIT_OPEN_FILES);
     memory_set_budget(MEMORY_FIXED_BYTES + MEMORY_CLIENTS_MIN_BYTES);
-    struct grpc *grpc = grpc_start(&(struct grpc_setup){.handler = &fake_handler,
+    struct grpc *grpc = grpc_start(&(struct grpc_setup){.fronts = &fake_fronts,
                                                         .progress = &progress,
                                                         .thread_count = 2});
     assert_non_null(grpc);
@@ -540,7 +540,7 @@ static void a_cut_off_node_greets_a_client_late(void **state)
     descriptors_set_pool(1);
     fake.is_cut_off = true;
     struct grpc *grpc =
-        grpc_start(&(struct grpc_setup){.handler = &fake_handler, .progress = &progress});
+        grpc_start(&(struct grpc_setup){.fronts = &fake_fronts, .progress = &progress});
     assert_non_null(grpc);
     put_call(1, "", 1);
     uint64_t began_ms = clock_now_ms();
@@ -562,7 +562,7 @@ static void a_node_that_catches_up_greets_no_client_and_sends_others_away(void *
     static struct progress progress = {.is_catching_up = true};
     descriptors_set_pool(1);
     struct grpc *grpc =
-        grpc_start(&(struct grpc_setup){.handler = &fake_handler, .progress = &progress});
+        grpc_start(&(struct grpc_setup){.fronts = &fake_fronts, .progress = &progress});
     assert_non_null(grpc);
     put_call(1, "", 1);
     int client = connect_to(grpc);

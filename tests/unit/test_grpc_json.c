@@ -125,23 +125,20 @@ static void health_checks_do_not_keep_a_stranger_connected(void **state)
     assert_true(session_is_over(&session));
 }
 
-static void requests_beyond_the_pool_wait_but_no_health_check(void **state)
+static void requests_go_straight_to_the_engine(void **state)
 {
     (void)state;
+    enum { MANY = 10 * RIG_REQUESTS_MAX };
     start(false);
     fake_json.is_held = true;
-    for (uint32_t id = 1; id <= 2 * RIG_REQUESTS_MAX + 1; id += 2) {
+    for (uint32_t id = 1; id < 2 * MANY; id += 2) {
         put_request(id, "/echo", "", 0);
     }
-    put_request(101, "/health", "", 0);
     assert_string_equal(talk(), "");
-    assert_int_equal(fake_json.asking_count, RIG_REQUESTS_MAX + 1);
-    pass_time(LIMIT_HTTP_QUEUE_MS);
-    assert_string_equal(talk(), "9 fields 429;");
-    put_request(103, "/echo", "", 0);
+    assert_int_equal(fake_json.asking_count, MANY);
     put_control(NGHTTP2_RST_STREAM, 1, NGHTTP2_CANCEL);
     assert_string_equal(talk(), "");
-    assert_int_equal(fake_json.asking_count, RIG_REQUESTS_MAX + 1);
+    assert_int_equal(fake_json.asking_count, MANY - 1);
 }
 
 static void a_stranger_asks_in_turn_and_gets_no_window(void **state)
@@ -247,7 +244,7 @@ int main(void)
         TEST(a_body_may_not_pause_unless_it_waits_behind_others),
         TEST(an_unread_response_is_cut_off_but_none_that_waits),
         TEST(health_checks_do_not_keep_a_stranger_connected),
-        TEST(requests_beyond_the_pool_wait_but_no_health_check),
+        TEST(requests_go_straight_to_the_engine),
         TEST(a_stranger_asks_in_turn_and_gets_no_window),
         TEST(parts_follow_the_reader_and_a_failure_resets),
         TEST(a_stream_has_one_frame_for_each_part),

@@ -135,27 +135,6 @@ static void stopping_refuses_a_body_in_transit_with_503(void **state)
     rig_stop(&rig);
 }
 
-static void stopping_refuses_a_queued_request_with_503(void **state)
-{
-    (void)state;
-    struct rig rig;
-    struct rig_response response = {0};
-    rig_start_with(&rig, 1);
-    int queued = rig_connect(&rig);
-    int sending = rig_connect(&rig);
-    rig_send_text(sending, "PUT /k HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n"
-                           "Expect: 100-continue\r\n\r\n");
-    rig_receive(sending, &response, false); // it has filled the pool
-    rig_send_text(queued, "PUT /k HTTP/1.1\r\nHost: x\r\n\r\n");
-    http_stop(&rig.http);
-    rig_receive(queued, &response, true);
-    assert_int_equal(response.status, 503);
-    response_fini(&response);
-    (void)close(queued);
-    (void)close(sending);
-    rig_stop(&rig);
-}
-
 static void an_ending_engine_gets_no_new_write(void **state)
 {
     (void)state;
@@ -253,15 +232,6 @@ static void keys_that_wait_leave_a_worker_for_the_rest(void **state)
             (void)poll(NULL, 0, 1);
         }
     }
-    rig_ask(&rig,
-            "PUT /k HTTP/1.1\r\nHost: x\r\n"
-            "Accept: application/json\r\nContent-Length: 3\r\n\r\nabc",
-            &response);
-    assert_int_equal(response.status, 429);
-    assert_string_equal(response_field(&response, "Retry-After"), "1");
-    assert_string_equal(response_field(&response, "Connection"), "keep-alive");
-    assert_non_null(strstr(response_text(&response), "server/http/threads"));
-    assert_int_equal(rig_seen_count(&rig), FEW_THREADS - 1);
     struct response ready = {.result.status = CS_OK};
     rig_set_reply(&rig, &ready);
     uint64_t started_ms = clock_now_ms();
@@ -316,7 +286,6 @@ int main(void)
         cmocka_unit_test(white_space_before_the_first_request_is_refused),
         cmocka_unit_test(stopping_answers_a_request_that_waits),
         cmocka_unit_test(stopping_refuses_a_body_in_transit_with_503),
-        cmocka_unit_test(stopping_refuses_a_queued_request_with_503),
         cmocka_unit_test(an_ending_engine_gets_no_new_write),
         cmocka_unit_test(stopping_does_not_wait_for_idle_clients),
         cmocka_unit_test(many_clients_share_few_workers),

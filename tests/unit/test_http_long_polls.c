@@ -1,7 +1,6 @@
 // also under: tsan
 // Requests that wait, on several workers.
-#include "base/clock.h"
-#include "base/limits.h"
+#include "base/limits/memory.h"
 #include "net/http/server.h"
 #include "unit/support/http_rig.h"
 
@@ -140,44 +139,37 @@ static void stopping_ends_long_polls(void **state)
     (void)close(reader);
 }
 
-static bool has_waiting(const struct admission *pool)
-{
-    bool has_one = false;
-    for (uint32_t i = 0; i < pool->line_count; i++) {
-        has_one = has_one || pool->oldest_ms[i] != 0;
-    }
-    return has_one;
-}
-
-static void a_further_request_waits_its_turn(void **state)
+static void long_polls_hold_back_no_other_request(void **state)
 {
     (void)state;
-    int blocked[THREADS];
+    int polls[3 * THREADS];
     rig_set_silent(&rig, true);
-    for (int i = 0; i < THREADS; i++) {
-        blocked[i] = ask("PUT /k?ttl=1h&timeout=60s" HOST "If-None-Match: *\r\n\r\n");
+    for (int i = 0; i < 3 * THREADS; i++) {
+        polls[i] = ask(LOCK);
     }
-    await_seen(THREADS);
-    const struct response updated = {.result.status = CS_UPDATED};
-    rig_set_reply(&rig, &updated);
-    uint64_t started_ms = clock_now_ms();
-    int further = ask("PUT /k" HOST VALUE);
-    while (!has_waiting(&rig.http->pools[SERVER_REGULAR]) &&
-           clock_now_ms() - started_ms < LIMIT_HTTP_QUEUE_MS) {
-        (void)poll(nullptr, 0, 1);
+    await_seen(3 * THREADS);
+    rig_set_reply(&rig, &(struct response){.result.status = CS_UPDATED});
+    rig_ask(&rig, "PUT /k" HOST VALUE, &response);
+    assert_int_equal(response.status, 200);
+    for (int i = 0; i < 3 * THREADS; i++) {
+        (void)close(polls[i]);
     }
-    (void)close(blocked[0]);
-    rig_receive(further, &response, true);
-    if (response.status == 429) { // on an overloaded machine
-        assert_true(clock_now_ms() - started_ms >= LIMIT_HTTP_QUEUE_MS);
-    } else {
-        assert_int_equal(response.status, 200);
-        assert_memory_equal(rig_seen(&rig)->value.data, "abc", 3);
-    }
-    (void)close(further);
-    for (int i = 1; i < THREADS; i++) {
-        (void)close(blocked[i]);
-    }
+}
+
+static void a_long_poll_yields_its_memory_to_the_data(void **state)
+{
+    (void)state;
+    rig_set_silent(&rig, true);
+    int client = ask("GET /k?wait=60s" HOST "\r\n");
+    await_seen(1);
+    memory_set(MEMORY_WATCHES, MEMORY_CLIENTS_MIN_BYTES);
+    memory_set_budget(MEMORY_FIXED_BYTES);
+    rig_receive(client, &response, true);
+    memory_set_budget(0);
+    memory_set(MEMORY_WATCHES, 0);
+    assert_int_equal(response.status, 429);
+    assert_int_equal(rig_seen(&rig)->request.command.op.number, OP_CANCEL);
+    (void)close(client);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
@@ -191,7 +183,8 @@ int main(void)
         TEST(a_client_that_stops_sending_cancels_its_long_poll),
         TEST(a_late_response_is_not_taken_for_that_of_the_next_long_poll),
         TEST(stopping_ends_long_polls),
-        TEST(a_further_request_waits_its_turn),
+        TEST(long_polls_hold_back_no_other_request),
+        TEST(a_long_poll_yields_its_memory_to_the_data),
     };
     rig_worker_count = 3;
     return cmocka_run_group_tests(tests, nullptr, nullptr);

@@ -258,8 +258,6 @@ static void requests_that_wait_keep_no_other_out(void **state)
         rig_send_text(waiting[i], "GET /k?wait=60s" HOST "\r\n");
         await_seen(before + i + 1);
     }
-    rig_ask(&rig, "GET /k?wait=60s" HOST "\r\n", &response);
-    assert_int_equal(response.status, 429);
     answer(CS_OK, NULL);
     int plain[RIG_THREADS];
     for (int i = 0; i < RIG_THREADS; i++) {

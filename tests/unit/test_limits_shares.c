@@ -1,5 +1,8 @@
 #include "base/limits/resources.h"
 
+#include "base/extremes.h"
+#include "base/limits/memory.h"
+
 #include "base/limits.h"
 
 #include <setjmp.h>
@@ -103,6 +106,59 @@ static void no_address_is_charged_for_another(void **state)
     }
 }
 
+// Shares open and close at random. Whoever is named must be about the largest, and somebody is.
+static void a_shortage_names_the_largest_holder(void **state)
+{
+    (void)state;
+    enum { PLACES = 300, ROUNDS = 3000 };
+    static const char *const ADDRESSES[] = {"a", "b", "c", "d"};
+    static struct share shares[PLACES];
+    uint32_t seed = 1;
+    for (int round = 0; round < ROUNDS; round++) {
+        seed = seed * 1103515245 + 12345;
+        struct share *share = &shares[(seed >> 8) % PLACES];
+        struct limit_claim claim = claim_of(RESOURCE_WATCHES, ADDRESSES[(seed >> 20) % 4],
+                                            (seed >> 22) % 3, (seed >> 24) % 5);
+        claim.amount = 1 + (seed >> 12) % (round % 100 == 0 ? 100000 : 1000);
+        limit_return(share);
+        *share = limit_hold(&claim);
+        uint64_t most = 0;
+        uint64_t least_named = UINT64_MAX;
+        for (size_t i = 0; i < PLACES; i++) {
+            const uint64_t weight = shares[i].amount > 0 ? share_weight(&shares[i]) : 0;
+            most = larger(most, weight);
+            least_named = weight > 0 && limit_is_largest(&shares[i])
+                              ? smaller(least_named, weight)
+                              : least_named;
+        }
+        assert_in_range(least_named, most / 4 * 3, most);
+    }
+    for (size_t i = 0; i < PLACES; i++) {
+        limit_return(&shares[i]);
+    }
+    assert_int_equal(share_largest_weight(RESOURCE_WATCHES), 0);
+}
+
+static void the_data_takes_its_memory_from_the_caller_that_holds_most(void **state)
+{
+    (void)state;
+    struct limit_claim claim = claim_of(RESOURCE_WATCHES, "a", 1, 1);
+    claim.amount = 10 * 1024 * 1024;
+    struct share watches = limit_hold(&claim);
+    claim = claim_of(RESOURCE_CONNECTIONS, "b", 0, 2);
+    struct share connection = limit_hold(&claim);
+    assert_false(limit_must_shed(&watches));
+    memory_set_budget(MEMORY_FIXED_BYTES);
+    memory_set(MEMORY_WATCHES, MEMORY_CLIENTS_MIN_BYTES);
+    assert_true(limit_must_shed(&watches));
+    assert_false(limit_must_shed(&connection));
+    limit_return(&watches);
+    assert_true(limit_must_shed(&connection));
+    limit_return(&connection);
+    memory_set(MEMORY_WATCHES, 0);
+    memory_set_budget(0);
+}
+
 static void a_connection_passes_to_its_last_user_until_it_closes(void **state)
 {
     (void)state;
@@ -160,6 +216,8 @@ int main(void)
         cmocka_unit_test(leaks_leave_room_for_other_connections_users_and_addresses),
         cmocka_unit_test(a_team_with_many_addresses_and_children_leaves_room),
         cmocka_unit_test(no_address_is_charged_for_another),
+        cmocka_unit_test(a_shortage_names_the_largest_holder),
+        cmocka_unit_test(the_data_takes_its_memory_from_the_caller_that_holds_most),
         cmocka_unit_test(a_connection_passes_to_its_last_user_until_it_closes),
         cmocka_unit_test(a_refusal_holds_nothing_and_counts_once),
         cmocka_unit_test(a_file_counts_for_one_use_until_its_share_is_returned),

@@ -1,5 +1,9 @@
-// Two workers share one pool.
+// The rule that admits a request, and who is left with room (B5).
 #include "net/http/admission.h"
+
+#include "base/limits/descriptors.h"
+#include "base/limits/memory.h"
+#include "net/http/connection_limit.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,90 +11,74 @@
 
 #include <cmocka.h>
 
-enum { NOW_MS = 1000, LATER_MS = 2000 };
+enum { THREADS = 4, FILES = 2000, PLACES = 4000, REQUEST_BYTES = 32 * 1024 };
 
-static struct admission pool;
-static struct admission_queue lines[2];
-static struct place places[4];
+static const struct settings SETTINGS = {.http_threads = THREADS};
+static struct http http = {.settings = &SETTINGS};
+static struct admission admissions[PLACES];
+static uint32_t count;
 
-static void fill(uint32_t size)
+// Each admitted request has a connection. Returns their number.
+static uint32_t
+enter_until_refused(const char *address, uint64_t user, enum http_wait wait)
 {
-    pool = (struct admission){.size = size, .line_count = 2};
-    admission_init_line(&lines[0], &pool, 0);
-    admission_init_line(&lines[1], &pool, 1);
-    for (uint32_t i = 0; i < sizeof places / sizeof *places; i++) {
-        places[i] = (struct place){};
-        assert_true(i >= size || admission_enter(&lines[i % 2], &places[i], NOW_MS));
+    const uint32_t first = count;
+    const struct http_plan plan = {.wait = wait, .user = user};
+    struct refusal refusal = {};
+    for (; count < PLACES; count++) {
+        const struct http_request request = {.address = address,
+                                             .is_crowded = admission_is_crowded(&http)};
+        if (!admission_enter(&http, &request, &plan, REQUEST_BYTES, &admissions[count],
+                             &refusal)) {
+            break;
+        }
+        descriptors_count(DESCRIPTORS_HTTP, 1);
+    }
+    assert_int_equal(refusal.status, CS_OVERLOADED);
+    return count - first;
+}
+
+static int leave_all(void **state)
+{
+    (void)state;
+    while (count > 0) {
+        admission_leave(&http, &admissions[--count]);
+        descriptors_count(DESCRIPTORS_HTTP, -1);
+    }
+    memory_set_budget(0);
+    return http.free_count == 0 && memory_used(MEMORY_CONNECTIONS) == 0 ? 0 : -1;
+}
+
+static void slow_requests_of_one_caller_leave_files_to_the_others(void **state)
+{
+    descriptors_set_pool(FILES);
+    for (enum http_wait wait = HTTP_WAITS_BRIEFLY; wait <= HTTP_WAITS_LONG; wait++) {
+        assert_true(enter_until_refused("a", 1, wait) > FILES / 2);
+        assert_true(enter_until_refused("a", 2, wait) > 0);
+        assert_true(enter_until_refused("b", 0, wait) > 0);
+        assert_true(count < connection_limit_max()); // the listener goes on accepting
+        assert_int_equal(leave_all(state), 0);
     }
 }
 
-static void all_workers_together_do_not_exceed_the_pool(void **state)
+static void long_polls_stay_within_the_memory_and_spare_short_requests(void **state)
 {
     (void)state;
-    fill(3);
-    assert_false(admission_enter(&lines[1], &places[3], NOW_MS));
-    admission_leave(&places[0]);
-    assert_true(admission_enter(&lines[1], &places[3], NOW_MS));
-    assert_false(admission_enter(&lines[0], &places[0], NOW_MS));
-}
-
-static void waiting_requests_are_admitted_in_order(void **state)
-{
-    (void)state;
-    fill(1);
-    admission_await(&lines[0], &places[1], NOW_MS);
-    admission_await(&lines[0], &places[2], NOW_MS);
-    for (int i = 1; i <= 2; i++) {
-        assert_null(admission_next(&lines[0]));
-        admission_leave(&places[i - 1]);
-        assert_false(admission_enter(&lines[0], &places[3], NOW_MS));
-        assert_ptr_equal(admission_next(&lines[0]), &places[i]);
-    }
-}
-
-static void a_worker_yields_to_an_older_request_of_another(void **state)
-{
-    (void)state;
-    fill(1);
-    admission_await(&lines[1], &places[1], NOW_MS);
-    admission_await(&lines[0], &places[2], NOW_MS + ADMISSION_LEAD_MS + 1);
-    admission_leave(&places[0]);
-    assert_null(admission_next(&lines[0]));
-    assert_ptr_equal(admission_next(&lines[1]), &places[1]);
-}
-
-static void a_request_that_gives_up_frees_no_place_and_blocks_nobody(void **state)
-{
-    (void)state;
-    fill(1);
-    admission_await(&lines[1], &places[1], NOW_MS);
-    admission_leave(&places[1]);
-    assert_false(admission_enter(&lines[0], &places[2], LATER_MS));
-    admission_leave(&places[0]);
-    assert_true(admission_enter(&lines[0], &places[2], LATER_MS));
-}
-
-static void waiting_requests_gather_for_half_of_the_places_but_not_for_long(void **state)
-{
-    (void)state;
-    fill(3);
-    admission_await(&lines[0], &places[3], NOW_MS);
-    assert_true(admission_is_due(&lines[0], NOW_MS));
-    admission_leave(&places[0]);
-    assert_false(admission_is_due(&lines[0], NOW_MS + ADMISSION_GATHER_MS - 1));
-    assert_true(admission_is_due(&lines[0], NOW_MS + ADMISSION_GATHER_MS));
-    admission_leave(&places[1]);
-    assert_true(admission_is_due(&lines[0], NOW_MS + ADMISSION_GATHER_MS));
+    descriptors_set_pool(LIMIT_OPEN_FILES);
+    memory_set_budget(MEMORY_FIXED_BYTES + MEMORY_CLIENTS_MIN_BYTES);
+    assert_true(enter_until_refused("a", 0, HTTP_WAITS_LONG) > 500);
+    assert_true(enter_until_refused("b", 0, HTTP_WAITS_LONG) > 0);
+    assert_int_equal(enter_until_refused("a", 0, HTTP_WAITS_BRIEFLY), THREADS);
+    assert_false(memory_must_shed());
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_workers_together_do_not_exceed_the_pool),
-        cmocka_unit_test(waiting_requests_are_admitted_in_order),
-        cmocka_unit_test(a_worker_yields_to_an_older_request_of_another),
-        cmocka_unit_test(a_request_that_gives_up_frees_no_place_and_blocks_nobody),
-        cmocka_unit_test(waiting_requests_gather_for_half_of_the_places_but_not_for_long),
+        cmocka_unit_test_teardown(slow_requests_of_one_caller_leave_files_to_the_others,
+                                  leave_all),
+        cmocka_unit_test_teardown(
+            long_polls_stay_within_the_memory_and_spare_short_requests, leave_all),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -82,7 +82,7 @@ static void await_turn(void)
 }
 
 // The pool has one place. A request keeps it until the rest of its body arrives.
-static void requests_that_wait_for_admission_keep_their_order_and_bodies(void **state)
+static void requests_that_arrive_in_parts_keep_their_bodies(void **state)
 {
     (void)state;
     static const struct {
@@ -104,12 +104,10 @@ static void requests_that_wait_for_admission_keep_their_order_and_bodies(void **
         rig_send_text(clients[i], rows[i].start);
         await_turn();
     }
-    for (uint32_t i = 0; i < ROWS; i++) {
+    for (uint32_t i = ROWS; i-- > 0;) { // the last one was complete at once
         rig_send_text(clients[i], rows[i].rest);
         expect(clients[i], 200);
-        if (i != ROWS - 2) { // the last request follows that one at once
-            assert_memory_equal(rig_seen(&rig)->value.data, rows[i].value, 3);
-        }
+        assert_memory_equal(rig_seen(&rig)->value.data, rows[i].value, 3);
     }
     expect(clients[ROWS - 1], 200);
     for (uint32_t i = 0; i < ROWS; i++) {
@@ -122,7 +120,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_rest_of_a_request_never_precedes_another_clients),
         cmocka_unit_test(a_pipelined_request_survives_a_change_of_worker),
-        cmocka_unit_test(requests_that_wait_for_admission_keep_their_order_and_bodies),
+        cmocka_unit_test(requests_that_arrive_in_parts_keep_their_bodies),
     };
     const struct response updated = {.result.status = CS_UPDATED};
     rig_start_with(&rig, 1);

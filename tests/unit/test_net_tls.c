@@ -138,9 +138,9 @@ static void *begin(void *session, const struct http_request *request)
 static enum http_step plan(void *state, struct http_plan *out)
 {
     const struct http_request *request = ((struct front *)state)->request;
-    *out = (struct http_plan){.pool = view_is_text(request->path, "/wait")
-                                          ? HTTP_POOL_LONG_POLL
-                                          : HTTP_POOL_REGULAR,
+    *out = (struct http_plan){.wait = view_is_text(request->path, "/wait")
+                                          ? HTTP_WAITS_LONG
+                                          : HTTP_WAITS_BRIEFLY,
                               .body_name = "body",
                               .body_bytes_max = LARGE_BYTES};
     return HTTP_STEP_DONE;

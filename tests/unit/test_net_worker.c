@@ -129,8 +129,8 @@ static const struct http_reply *respond_later(void *worker)
 static void finish(void *worker)
 {
     free(worker);
-    (void)atomic_fetch_add(
-        &admitted_count, atomic_load(&atomic_load(&server)->pools[SERVER_REGULAR].count));
+    (void)atomic_fetch_add(&admitted_count,
+                           atomic_load(&atomic_load(&server)->free_count));
     (void)atomic_fetch_add(&finished_count, 1);
 }
 
@@ -229,7 +229,7 @@ static void a_stranger_gets_one_reply(void **state)
     (void)close(client);
 }
 
-// A job waits for a body only with a place in the pool.
+// A job waits for a body only once it is admitted.
 static void expect_no_admission(const char *request)
 {
     int client = rig_connect(&rig);

@@ -108,11 +108,11 @@ static void the_plan_names_the_pool_and_the_body(void **state)
 {
     (void)state;
     assert_true(begin("PUT", "/k", "", ""));
-    assert_true(plan.pool == HTTP_POOL_REGULAR && plan.body_bytes_max == 100);
+    assert_true(plan.wait == HTTP_WAITS_BRIEFLY && plan.body_bytes_max == 100);
     assert_true(begin("GET", "/k", "wait=1s", ""));
-    assert_true(plan.pool == HTTP_POOL_LONG_POLL && plan.body_name == nullptr);
+    assert_true(plan.wait == HTTP_WAITS_LONG && plan.body_name == nullptr);
     assert_true(begin("GET", "/-/live", "", ""));
-    assert_int_equal(plan.pool, HTTP_POOL_NONE);
+    assert_int_equal(plan.wait, HTTP_WAITS_NEVER);
     assert_false(begin("GET", "/k", "misspelled", ""));
 }
 

@@ -159,7 +159,7 @@ an_applied_write_gets_its_result_although_the_certificate_is_lost(void **state)
     engine.status = CS_CREATED;
     begin("PUT", "/k?if-none-match=*&wait=1s");
     assert_null(rest_handler.respond(driver.exchange));
-    request.distrust = &distrust;
+    request.cancellation = &distrust;
     assert_int_equal(driver_respond()->status, 201);
 }
 
@@ -259,7 +259,7 @@ static void every_built_in_file_is_open_to_strangers_while_the_node_starts(void 
     authorize("Bearer " WRONG);
     for (const struct asset *asset = assets; asset->path != nullptr; asset++) {
         assert_int_equal(ask("GET", asset->path), 200);
-        assert_true(plan.is_stranger && plan.pool == HTTP_POOL_NONE &&
+        assert_true(plan.is_stranger && plan.wait == HTTP_WAITS_NEVER &&
                     reply->is_stranger);
         assert_true(reply->body.data == asset->data && engine.count == 0);
         assert_in_range(reply->body.bytes, 1, HTTP_STRANGER_BODY_BYTES_MAX);

@@ -20,7 +20,7 @@ static void only_the_reply_has_the_secret_of_a_new_token(void **state)
     next.body = view_of_text("{\"read\":[\"\"],\"monitor\":true}");
     assert_int_equal(ask("POST", "/-/tokens/web"), 201);
     expect_calls_by_ann(OP_TOKEN_ADD, 2);
-    assert_int_equal(plan.pool, HTTP_POOL_REGULAR);
+    assert_int_equal(plan.wait, HTTP_WAITS_BRIEFLY);
     assert_true(
         user_unpack(view_of_text("web"), view_of_buffer(&engine.value), &user, &error));
     assert_true(user.is_monitor && !user.is_admin && user.grant_count == 1);

@@ -15,7 +15,6 @@
 enum {
     DATA_FIFTHS = 3,   // of the budget
     RESERVE_SHARE = 4, // a quarter of the clients' memory is for transfers alone
-    OWNERS_MAX = 8,    // of watches and connections
     // MEMORY_FIXED_BYTES includes the payloads that a healthy node keeps.
     FIXED_PAYLOAD_BYTES = LIMIT_RING_BYTES + LIMIT_WINDOW_BYTES,
 };
@@ -125,9 +124,8 @@ uint64_t memory_watches_max(void)
     return (memory_used(MEMORY_WATCHES) + memory_room_for_watches()) / LIMIT_WATCH_BYTES;
 }
 
-bool memory_must_shed(uint64_t own_bytes)
+bool memory_must_shed(void)
 {
     uint64_t bytes = memory_for_clients();
-    return lasting_bytes() > bytes - bytes / RESERVE_SHARE / 2 &&
-           own_bytes * OWNERS_MAX >= lasting_bytes();
+    return lasting_bytes() > bytes - bytes / RESERVE_SHARE / 2;
 }

@@ -100,9 +100,9 @@ uint64_t memory_room_for_watches(void);
 /* The number of watches with short keys that fit, including those that exist. */
 uint64_t memory_watches_max(void);
 /*
- * True while an owner of this many bytes of watches or connections must end some: data or history
- * have grown until half of the reserve for transfers is gone, and the owner is not a small one.
+ * True while some watches or connections must end: data or history have grown until half of the
+ * reserve for transfers is gone. limit_must_shed() names them.
  */
-bool memory_must_shed(uint64_t own_bytes);
+bool memory_must_shed(void);
 
 #endif

@@ -14,7 +14,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-enum { TIMES_FREE = 2, USUAL = LIMIT_RESERVE_PART, WHOLE = 1, NONE = 0 };
+enum { TIMES_FREE = 2, USUAL = LIMIT_RESERVE_PART, HALF = 2, NONE = 0 };
 
 enum {                 // capacities that are no fixed number of places
     OF_OWNER = -5,     // the claim has the capacity and its use
@@ -27,7 +27,7 @@ enum {                 // capacities that are no fixed number of places
 enum victim { NEWCOMER, LARGEST }; // the second: a holder may also lose what it has
 
 /*
- * A message has the fields $n (node), $u (used), $c (capacity), $s (its plural) and $h (holdings).
+ * A message has the fields $n (node), $u (used), $c (capacity) and $h (holdings).
  * Without a message, the refusal has the words of its protocol.
  */
 static const struct resource_row {
@@ -48,8 +48,8 @@ static const struct resource_row {
         "$n has no memory for more than its $u watches. $h. Use another node, or give "
         "this one more memory (server/limits/memory)"},
     [RESOURCE_HTTP_STREAM_MEMORY] = {"http_stream_memory", WATCH_MEMORY, USUAL, LARGEST,
-        "$n has no memory for more streams ($u are open): use another node, or give this "
-        "one more memory. $h"},
+        "$n has no memory for more streams or waiting requests: use another node, or give "
+        "this one more memory. $h"},
     [RESOURCE_GRPC_STREAMS] = {"grpc_streams", WATCH_MEMORY, USUAL, NEWCOMER,
         "$n has no memory for more streams or waiting locks. $h. Use another node, or "
         "give this one more memory"},
@@ -65,9 +65,9 @@ static const struct resource_row {
         "limit of open files. $h"},
     [RESOURCE_PINNED] = {"pinned_connections", PINNED_FILES, USUAL, NEWCOMER,
         "$n has no open files for more connections with streams. $h. Use another node"},
-    [RESOURCE_HTTP_POLLS] = {"http_long_polls", OF_OWNER, WHOLE, NEWCOMER,
-        "$n is already serving $c long poll$s: try again, use another node, or raise "
-        "server/http/threads. $h"},
+    [RESOURCE_HTTP_REQUESTS] = {"http_requests", LIMIT_OPEN_FILES, USUAL, NEWCOMER,
+        "$n has no open files for more waiting requests: try again, use another node, or "
+        "raise its limit of open files. $h"},
     [RESOURCE_POLLS] = {"long_polls", OF_OWNER, USUAL, NEWCOMER,
         "too many long polls are waiting. $h"},
     [RESOURCE_HTTP_LOGINS] = {"http_logins", LIMIT_HTTP_LOGINS, USUAL, NEWCOMER, ""},
@@ -77,12 +77,9 @@ static const struct resource_row {
     [RESOURCE_POSTPONED] = {"postponed_requests", OF_OWNER, USUAL, NEWCOMER, ""},
     [RESOURCE_BACKUPS] = {"backups", LIMIT_BACKUPS, NONE, NEWCOMER,
         "$n is already sending $c backups: try again later, or use another node"},
-    [RESOURCE_HTTP_REQUESTS] = {"http_requests", OF_OWNER, WHOLE, NEWCOMER,
-        "$n is already serving $c request$s: try again, use another node, or raise "
-        "server/http/threads"},
     [RESOURCE_REQUESTS] = {"requests", OF_OWNER, NONE, NEWCOMER,
         "this node has too many pending requests. Nothing was applied; retry later"},
-    [RESOURCE_TRANSFERS] = {"transfers", OF_OWNER, NONE, LARGEST,
+    [RESOURCE_TRANSFERS] = {"transfers", OF_OWNER, HALF, LARGEST,
         "this node has no memory for another large request: retry later, or raise its "
         "memory and server/limits/memory"},
     [RESOURCE_IDEMPOTENCY] = {"idempotency_keys", OF_OWNER, NONE, NEWCOMER,
@@ -207,6 +204,39 @@ bool limit_take(const struct limit_claim *claim, struct share *out_share)
     return out_share->amount != 0;
 }
 
+uint64_t limit_count_held(enum resource resource)
+{
+    return share_held_by(kind_of(resource), &(struct caller_key){}).total;
+}
+
+/* ---- victims ---- */
+
+bool limit_is_largest(const struct share *share)
+{
+    return share_is_near(share_weight(share), share_largest_weight(share->kind));
+}
+
+/* Watches and renewals are counted in bytes already. */
+static uint64_t in_bytes(enum resource kind, uint64_t weight)
+{
+    enum { TYPICAL_CONNECTION_BYTES = 32 * 1024 };
+    return kind == RESOURCE_CONNECTIONS ? TYPICAL_CONNECTION_BYTES * weight : weight;
+}
+
+bool limit_must_shed(const struct share *share)
+{
+    static const enum resource KINDS[] = {RESOURCE_WATCHES, RESOURCE_RENEWALS,
+                                          RESOURCE_CONNECTIONS};
+    if (share->amount == 0 || !memory_must_shed()) {
+        return false;
+    }
+    uint64_t most = 0;
+    for (size_t i = 0; i < sizeof KINDS / sizeof *KINDS; i++) {
+        most = larger(most, in_bytes(KINDS[i], share_largest_weight(KINDS[i])));
+    }
+    return share_is_near(in_bytes(share->kind, share_weight(share)), most);
+}
+
 /* ---- refusals ---- */
 
 const char *limit_count_refusal(enum resource resource)
@@ -222,7 +252,7 @@ void limit_count_closed_connection(void)
                                      : RESOURCE_CONNECTIONS]++;
 }
 
-/* Expands a message's $h (holdings), $n (node), $s (plural), $u (used) or else the capacity. */
+/* Expands a message's $h (holdings), $n (node), $u (used) or else the capacity. */
 static void add_field(const struct limit_claim *claim, char field, struct error *out)
 {
     if (field == 'h') {
@@ -234,8 +264,6 @@ static void add_field(const struct limit_claim *claim, char field, struct error 
                   (unsigned)(100 * held.user / larger(held.total, 1)));
     } else if (field == 'n') {
         error_add(out, "%s", claim->node != nullptr ? claim->node : "this node");
-    } else if (field == 's') {
-        error_add(out, "%s", capacity_of(claim) == 1 ? "" : "s");
     } else {
         error_add(out, "%u", (unsigned)(field == 'u' ? claim->used : capacity_of(claim)));
     }

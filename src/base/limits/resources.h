@@ -20,9 +20,12 @@
 #include "base/error.h"
 #include "base/limits/shares.h"
 
-enum { LIMIT_RESERVE_PART = 16 }; // the usual reserve, as a fraction of the capacity
+enum {
+    LIMIT_RESERVE_PART = 16, // the usual reserve, as a fraction of the capacity
+    LIMIT_SHED_MS = 20,      // between a thread's searches for shares that it must shed
+};
 
-enum resource { // README.md describes each
+enum resource : uint16_t { // README.md describes each
     RESOURCE_CONNECTIONS = SHARE_CONNECTIONS,
     RESOURCE_CONNECTION_MEMORY,
     RESOURCE_WATCHES,
@@ -32,22 +35,23 @@ enum resource { // README.md describes each
     RESOURCE_HEARTBEATS,
     RESOURCE_HTTP_STREAMS,
     RESOURCE_PINNED,
-    RESOURCE_HTTP_POLLS,
+    RESOURCE_HTTP_REQUESTS,
     RESOURCE_POLLS,
     RESOURCE_HTTP_LOGINS,
     RESOURCE_LOGINS,
     RESOURCE_PASSWORD_REQUESTS,
     RESOURCE_POSTPONED,
     RESOURCE_BACKUPS,
+    RESOURCE_TRANSFERS, // only uploads take a share
     // Every request needs these, so owners count them without a lock, and only report refusals.
-    RESOURCE_HTTP_REQUESTS,
     RESOURCE_REQUESTS,
-    RESOURCE_TRANSFERS,
     RESOURCE_IDEMPOTENCY,
     RESOURCE_AUDIT_LOG,
     RESOURCE_BRAKES,
     RESOURCES,
 };
+
+static_assert((int)RESOURCES <= (int)SHARE_KINDS);
 
 struct limit_claim {
     enum resource resource;
@@ -75,6 +79,19 @@ static inline void limit_return(struct share *share)
     }
 }
 
+/*
+ * These two name the victims of a shortage (B5). Each thread asks about the shares that it owns,
+ * and ends those for which the answer is true.
+ *
+ * The first: no caller holds much more of that resource.
+ */
+bool limit_is_largest(const struct share *share);
+/*
+ * The data needs the clients' memory, and no caller has much more of it in watches, waiting
+ * requests, renewals or connections. Accepts an empty share.
+ */
+bool limit_must_shed(const struct share *share);
+
 /* Call one of these for each refusal or eviction. The second suits a message without fields. */
 struct error limit_refuse(const struct limit_claim *claim);
 const char *limit_count_refusal(enum resource resource);
@@ -86,6 +103,8 @@ bool limit_may_log(_Atomic uint64_t *logged_ms);
 
 /* True if watches and connections have left only the reserve of their memory. */
 bool limit_is_memory_short(void);
+/* The sum of all callers' shares. */
+uint64_t limit_count_held(enum resource resource);
 
 const char *limit_name_of(enum resource resource);
 uint64_t limit_refusals_of(enum resource resource);

@@ -29,10 +29,17 @@ struct share_counter {
     struct share_counter *parent;
     struct share_counter *everywhere; // of a user: its sum over all addresses, or NULL
     struct share_counter *next;       // in its chain
+    uint16_t kind;
+    bool is_connection; // a leaf, to which shares point
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct share_counter *chains[CHAINS];
+// The connection that had the largest weight when it was last compared.
+static struct {
+    uint64_t id;
+    uint64_t weight;
+} largest[SHARE_KINDS];
 // By descriptor. It spares a request the lock while its connection keeps its user.
 static _Atomic uint64_t assigned_users[LIMIT_OPEN_FILES];
 
@@ -126,14 +133,51 @@ static struct share_counter *open_path(const uint64_t ids[IDS])
     return parent;
 }
 
+static struct holdings holdings_from(const uint64_t held[IDS])
+{
+    return (struct holdings){held[0], held[1], held[USER_LEVEL], held[3],
+                             minus(held[EVERYWHERE], held[USER_LEVEL])};
+}
+
+static struct holdings holdings_at(const struct share_counter *connection)
+{
+    uint64_t held[IDS] = {};
+    int level = DEPTH;
+    for (const struct share_counter *at = connection; at != nullptr; at = at->parent) {
+        held[--level] = at->held;
+        held[EVERYWHERE] += at->everywhere != nullptr ? at->everywhere->held : 0;
+    }
+    return holdings_from(held);
+}
+
+/* Connections compete with new ones, which have no user yet, so only their address counts. */
+static uint64_t weigh(uint32_t kind, struct holdings held)
+{
+    return kind == SHARE_CONNECTIONS
+               ? SHARE_LEVELS * held.address
+               : held.address + held.user + held.connection + held.elsewhere;
+}
+
+static void compare_with_largest(const struct share_counter *connection)
+{
+    const uint64_t weight = weigh(connection->kind, holdings_at(connection));
+    if (weight > largest[connection->kind].weight) {
+        largest[connection->kind].id = connection->id;
+        largest[connection->kind].weight = weight;
+    }
+}
+
 /* Charges the amount to the connection, its user, its address and the total, until it closes. */
 struct share share_open(uint32_t kind, const struct caller_key *caller, uint32_t amount)
 {
     uint64_t ids[IDS];
     find_ids(kind, caller, ids);
-    CHECK(amount > 0 && pthread_mutex_lock(&lock) == 0);
+    CHECK(amount > 0 && kind < SHARE_KINDS && pthread_mutex_lock(&lock) == 0);
     const struct share share = {open_path(ids), amount, .kind = (uint16_t)kind};
+    share.counter->kind = share.kind;
+    share.counter->is_connection = true;
     add(share.counter, amount);
+    compare_with_largest(share.counter);
     if (kind == SHARE_CONNECTIONS) {
         assigned_users[caller->connection % LIMIT_OPEN_FILES] = caller->user;
     }
@@ -178,12 +222,6 @@ void share_assign_connection(const struct caller_key *caller)
     }
 }
 
-static struct holdings holdings_from(const uint64_t held[IDS])
-{
-    return (struct holdings){held[0], held[1], held[USER_LEVEL], held[3],
-                             minus(held[EVERYWHERE], held[USER_LEVEL])};
-}
-
 /* Reads a caller's counts, by which resources.c admits it and `consens top` ranks it. */
 struct holdings share_held_by(uint32_t kind, const struct caller_key *caller)
 {
@@ -201,26 +239,38 @@ struct holdings share_held_by(uint32_t kind, const struct caller_key *caller)
 /* The same counts for the holder of an existing share, to decide whether it must give that up. */
 struct holdings share_holdings(const struct share *share)
 {
-    uint64_t held[IDS] = {};
-    int level = DEPTH;
     CHECK(pthread_mutex_lock(&lock) == 0);
-    for (const struct share_counter *at = share->counter; at != nullptr;
-         at = at->parent) {
-        held[--level] = at->held;
-        held[EVERYWHERE] += at->everywhere != nullptr ? at->everywhere->held : 0;
-    }
+    const struct holdings held = holdings_at(share->counter);
     CHECK(pthread_mutex_unlock(&lock) == 0);
-    return holdings_from(held);
+    return held;
 }
 
-/*
- * Ranks the holders when one must be evicted. Connections compete with new ones, which have no user
- * yet, so only their address counts.
- */
 uint64_t share_weight(const struct share *share)
 {
-    const struct holdings held = share_holdings(share);
-    return share->kind == SHARE_CONNECTIONS
-               ? SHARE_LEVELS * held.address
-               : held.address + held.user + held.connection + held.elsewhere;
+    return weigh(share->kind, share_holdings(share));
+}
+
+static void find_largest(uint32_t kind)
+{
+    largest[kind].weight = 0;
+    for (size_t i = 0; i < CHAINS; i++) {
+        for (const struct share_counter *at = chains[i]; at != nullptr; at = at->next) {
+            if (at->is_connection && at->kind == kind) {
+                compare_with_largest(at);
+            }
+        }
+    }
+}
+
+/* A new share is compared as it opens, so a search is due only once the largest has shrunk. */
+uint64_t share_largest_weight(uint32_t kind)
+{
+    CHECK(pthread_mutex_lock(&lock) == 0);
+    uint64_t weight = weigh(kind, holdings_at(*find_link(largest[kind].id)));
+    if (!share_is_near(weight, largest[kind].weight)) {
+        find_largest(kind);
+        weight = largest[kind].weight;
+    }
+    CHECK(pthread_mutex_unlock(&lock) == 0);
+    return weight;
 }

@@ -13,10 +13,12 @@
 #include "base/bytes.h"
 #include "base/limits/descriptors.h"
 
+enum resource : uint16_t; // resources.h
+
 enum {
-    SHARE_LEVELS = 3,       // address, user, connection
-    SHARE_CANDIDATES = 256, // that an owner compares, to end one of the largest holder
-    SHARE_CONNECTIONS = 0,  // the kind whose shares can pass to another user
+    SHARE_LEVELS = 3,      // address, user, connection
+    SHARE_CONNECTIONS = 0, // the kind whose shares can pass to another user
+    SHARE_KINDS = 32,
 };
 
 /* A caller, as callers_identify() names it. A front gets the user by asking the engine. */
@@ -31,7 +33,7 @@ struct caller_key {
 struct share { // one thing that a caller holds; all zero: nothing
     struct share_counter *counter;
     uint32_t amount;
-    uint16_t kind; // enum resource
+    enum resource kind;
     bool is_file;
     uint8_t use; // of that open file
 };
@@ -63,5 +65,13 @@ struct holdings share_held_by(uint32_t kind, const struct caller_key *caller);
 struct holdings share_holdings(const struct share *share);
 /* Their sum, which orders the holders when a victim is needed. */
 uint64_t share_weight(const struct share *share);
+/* The weight of the largest holder of this kind; 0: it has none. */
+uint64_t share_largest_weight(uint32_t kind);
+
+/* Holders within a sixteenth of the largest one count as its equals. */
+static inline bool share_is_near(uint64_t weight, uint64_t largest_weight)
+{
+    return weight >= largest_weight - largest_weight / 16;
+}
 
 #endif

@@ -142,8 +142,7 @@ int cli_run_member(struct remote *remote)
             remote, (struct cli_arguments){arguments.count - 1, arguments.values + 1});
     }
     bool is_keep = arguments.count > 0 && strcmp(arguments.values[0], "keep") == 0;
-    if (!is_keep &&
-        (remote->keep.removes || remote->keep.promotes || remote->keep.wait != nullptr)) {
+    if (!is_keep && cli_has_keep_options(remote)) {
         log_message("consens member: only keep takes --remove, --promote and --wait");
         return CLI_USAGE;
     }

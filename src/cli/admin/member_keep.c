@@ -20,6 +20,17 @@
 #include <stdio.h>
 #include <string.h>
 
+struct keep_options { // of `member keep`
+    bool removes;
+    bool promotes;
+    const char *wait;
+};
+
+static const struct keep_options *options_of(const struct remote *remote)
+{
+    return remote->own;
+}
+
 enum {
     STEPS_MAX = 4 * PAXOS_MEMBERS_MAX, // changes in one run, as nodes may keep joining
     RETRY_MS = 250, // after a refusal that may pass; it spares the cluster the attempts
@@ -106,7 +117,7 @@ static enum rank rank_other(const struct keep *keep,
                             const json_t *row,
                             const char *name)
 {
-    if (keep->remote->keep.removes && member_rows_has(body, "node", name)) {
+    if (options_of(keep->remote)->removes && member_rows_has(body, "node", name)) {
         return RANK_CONTACT;
     }
     return member_rows_has(row, "membership", "learner") ? RANK_LEARNER
@@ -132,8 +143,8 @@ static bool read_member(const struct keep *keep,
     }
     // The leader is asked even about a replica: its demotion may not be settled yet (Z4).
     out->rank = !out->is_named ? rank_other(keep, body, row, name)
-                : out->is_replica && keep->remote->keep.promotes ? RANK_PROMOTE
-                                                                 : RANK_NONE;
+                : out->is_replica && options_of(keep->remote)->promotes ? RANK_PROMOTE
+                                                                        : RANK_NONE;
     for (uint32_t i = 0; i < keep->done_count; i++) {
         out->rank = strcmp(keep->done[i], name) == 0 ? RANK_NONE : out->rank;
     }
@@ -202,7 +213,7 @@ add_strangers(const struct keep *keep, const struct member_list *list, struct er
 static bool takes_from(const struct keep *keep, const struct member *member)
 {
     return !member->is_named && member->rank != RANK_NONE &&
-           (keep->remote->keep.removes || !member->is_replica);
+           (options_of(keep->remote)->removes || !member->is_replica);
 }
 
 /* A mistyped name must not cost a voter. */
@@ -216,9 +227,9 @@ static int check_names(struct keep *keep, const struct member_list *list)
         if (takes_from(keep, member)) {
             error_add(&others, "%s%s", others.text[0] != '\0' ? ", " : "", member->name);
         }
-        has_transferee =
-            has_transferee ||
-            (member->is_named && (!member->is_replica || keep->remote->keep.promotes));
+        has_transferee = has_transferee ||
+                         (member->is_named &&
+                          (!member->is_replica || options_of(keep->remote)->promotes));
     }
     bool has_strangers = add_strangers(keep, list, &strangers) > 0;
     keep->may_pass = !list->is_current;
@@ -258,9 +269,9 @@ static void note_change(struct keep *keep, struct cs_view text)
 
 static int change(struct keep *keep, const struct member *member)
 {
-    uint32_t operation = member->is_named             ? OP_MEMBER_PROMOTE
-                         : keep->remote->keep.removes ? OP_MEMBER_REMOVE
-                                                      : OP_MEMBER_DEMOTE;
+    uint32_t operation = member->is_named                    ? OP_MEMBER_PROMOTE
+                         : options_of(keep->remote)->removes ? OP_MEMBER_REMOVE
+                                                             : OP_MEMBER_DEMOTE;
     consens_future_t *future = remote_send_timed(
         keep->client, remote_request(operation, member->name), keep->timeout_ms);
     const struct consens_answer *answer = consens_future_get(future);
@@ -384,7 +395,7 @@ int cli_keep_members(const struct remote *remote, struct cli_arguments names)
                         .names = names,
                         .timeout_ms = CONSENS_TIMEOUT_MS};
     uint64_t wait_ms = 0;
-    if (!cli_read_number("member", "wait", remote->keep.wait, rule, &wait_ms) ||
+    if (!cli_read_number("member", "wait", options_of(remote)->wait, rule, &wait_ms) ||
         !remote_read_timeout(remote, &keep.timeout_ms)) {
         return CLI_USAGE;
     }
@@ -398,7 +409,13 @@ int cli_keep_members(const struct remote *remote, struct cli_arguments names)
     return code;
 }
 
-#define FIELD(name) CLI_FIELD(struct remote, keep.name)
+bool cli_has_keep_options(const struct remote *remote)
+{
+    const struct keep_options *options = remote->own;
+    return options->removes || options->promotes || options->wait != nullptr;
+}
+
+#define FIELD(name) REMOTE_OWN(struct keep_options, name)
 const struct cli_option cli_member_options[] = {
     {.help = "\n"
              "keep demotes all members but the named ones, one by one. It takes:\n"},

@@ -5,7 +5,11 @@
 #include "cli/admin/named_node.h"
 
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/console.h"
+#include "cli/remote/gateway.h"
+#include "cli/remote/tunnel.h"
+#include "cli/remote/url.h"
 #include "client/client.h"
 #include "protocol/wire/in_json.h"
 
@@ -16,37 +20,54 @@ static struct cs_view text_of(const json_t *object, const char *field)
     return in_json_view(json_object_get(object, field));
 }
 
-/* Replaces the target's endpoints by the client port of that member in the body of /-/members. */
-static bool
-aim(const json_t *body, const char *name, struct target *target, struct error *out_error)
+/* NULL: no member has that name. `body` is that of /-/members. */
+static const json_t *find_member(const json_t *body, const char *name)
 {
     const json_t *members = json_object_get(body, "members");
     for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        if (!view_is_text(text_of(member, "name"), name)) {
-            continue;
+        if (view_is_text(text_of(json_array_get(members, i), "name"), name)) {
+            return json_array_get(members, i);
         }
-        // A node that is being secured takes a token only on its second port.
-        bool is_secure = target->credential.key_count > 0 &&
-                         text_of(member, "client_secure").bytes > 0;
-        const char *address = json_string_value(
-            json_object_get(member, is_secure ? "client_secure" : "client"));
-        return address != nullptr
-                   ? endpoints_parse(address, &target->endpoints, out_error)
-                   : error_set(out_error, "%s advertises no client port; read its log",
-                               name);
     }
-    return error_set(out_error, "no member is named %s; `consens member ls` lists them",
-                     name);
+    return nullptr;
+}
+
+/*
+ * Finds the member's port of the same kind as the one in use. `tunnel` is the address of that one,
+ * or "". A credential that is sent over TLS must not follow an advertised URL without it.
+ */
+static bool find_address(const json_t *member,
+                         const struct target *target,
+                         const char *tunnel,
+                         struct endpoints *out)
+{
+    struct error ignored;
+    // A node that is being secured takes a token only on its second port.
+    const bool is_secure =
+        target->credential.key_count > 0 && text_of(member, "client_secure").bytes > 0;
+    const bool is_etcd = strstr(tunnel, GATEWAY_ETCD) != nullptr;
+    const char *address =
+        json_string_value(json_object_get(member, is_etcd     ? "etcd_url"
+                                                  : is_secure ? "client_secure"
+                                                              : "client"));
+    if (address == nullptr ||
+        !endpoints_parse_with(url_read_endpoint, address, out, &ignored)) {
+        return false;
+    }
+    out->items[0].transport = is_etcd ? &tunnel_transport : nullptr;
+    out->items[0].needs_transport = is_etcd;
+    return !is_etcd || url_is_https(&out->items[0]) || !text_begins(tunnel, "https");
 }
 
 /*
  * Puts the URLs before the member's client port, which may be out of reach. Behind a load balancer,
  * the client repeats each request until it reaches the member.
  */
-static void pin(const char *name, const struct endpoints *given, struct endpoints *out)
+static void pin(const char *name,
+                const struct endpoints *given,
+                const struct endpoint *direct,
+                struct endpoints *out)
 {
-    const struct endpoint direct = out->items[0];
     out->count = 0;
     for (uint32_t i = 0; i < given->count && out->count + 1 < CONSENS_ENDPOINTS_MAX;
          i++) {
@@ -58,14 +79,41 @@ static void pin(const char *name, const struct endpoints *given, struct endpoint
         }
     }
     // The loopback address of a machine behind a proxy would lead to this one.
-    if (!address_is_loopback(&direct.address) ||
-        address_is_loopback(&given->items[0].address)) {
-        out->items[out->count++] = direct;
+    if (direct != nullptr && (!address_is_loopback(&direct->address) ||
+                              address_is_loopback(&given->items[0].address))) {
+        out->items[out->count++] = *direct;
     }
 }
 
+/* Replaces the target's endpoints by those that lead to the member. */
+static bool aim(const json_t *body,
+                const char *name,
+                consens_client_t *client,
+                struct target *target,
+                struct error *out_error)
+{
+    const json_t *member = find_member(body, name);
+    const struct endpoints given = target->endpoints;
+    struct endpoints direct = {};
+    char tunnel[HOST_ADDRESS_BYTES] = "";
+    if (member == nullptr) {
+        return error_set(out_error,
+                         "no member is named %s; `consens member ls` lists them", name);
+    }
+    const bool has_tunnel = client_copy_transport_address(client, tunnel);
+    const bool has_direct = find_address(member, target, tunnel, &direct);
+    target->endpoints = direct;
+    if (has_tunnel) {
+        pin(name, &given, has_direct ? &direct.items[0] : nullptr, &target->endpoints);
+    }
+    return has_tunnel || has_direct ||
+           error_set(out_error, "%s advertises no client port; read its log", name);
+}
+
 /* Asks any node for the members' addresses, and then connects to the named one alone. */
-int named_node_connect(const struct remote *remote, consens_client_t **out_client)
+int named_node_connect(const struct remote *remote,
+                       const char *name,
+                       consens_client_t **out_client)
 {
     consens_client_t *client = nullptr;
     consens_future_t *future = nullptr;
@@ -81,12 +129,7 @@ int named_node_connect(const struct remote *remote, consens_client_t **out_clien
     code = remote_check(remote, answer);
     code = code == CLI_OK ? target_find(remote->command, &remote->target, &target) : code;
     if (code == CLI_OK) {
-        const struct endpoints given = target.endpoints;
-        if (aim(body, remote->node, &target, &error)) {
-            char address[HOST_ADDRESS_BYTES];
-            if (client_copy_transport_address(client, address)) {
-                pin(remote->node, &given, &target.endpoints);
-            }
+        if (aim(body, name, client, &target, &error)) {
             *out_client = target_connect(&target, (1u << target.endpoints.count) - 1);
         } else {
             console_sanitize(error.text);

@@ -9,9 +9,11 @@
 #include "cli/remote/remote.h"
 
 /*
- * Asks any node for the address of `remote->node`, and creates a client that uses no other.
+ * Asks any node for the address of this member, and creates a client that uses no other.
  * Returns CLI_OK, or the exit code of a printed error.
  */
-int named_node_connect(const struct remote *remote, consens_client_t **out_client);
+int named_node_connect(const struct remote *remote,
+                       const char *name,
+                       consens_client_t **out_client);
 
 #endif

@@ -6,8 +6,8 @@
  * node then fails, the download restarts on another one. Nodes that were merely slow are retried
  * with a longer timeout.
  *
- * A client URL of etcd's API performs the read itself, and sends the file in one response. So
- * does a URL whose client port is out of reach: a load balancer would mix several nodes' parts.
+ * Through a URL, the node repeats the read and sends the file in one response: a load balancer
+ * would mix several nodes' parts.
  */
 #include "cli/admin/snapshot_save.h"
 
@@ -16,11 +16,11 @@
 #include "base/extremes.h"
 #include "base/fs/file_system.h"
 #include "base/log.h"
+#include "cli/admin/older_node.h"
 #include "cli/admin/snapshot_series.h"
 #include "cli/commands.h"
 #include "cli/jobs/job.h"
 #include "cli/output.h"
-#include "cli/remote/etcd_url.h"
 #include "cli/remote/gateway.h"
 #include "cli/remote/hints.h"
 #include "cli/terminal/terminal.h"
@@ -58,7 +58,6 @@ struct save {
     struct remote remote;
     struct save_options options;
     struct target target;
-    struct etcd_url *url; // NULL: the endpoints are native
     struct output output;
     struct series series; // its directory is NULL without --keep or --keep-days
     uint64_t timeout_ms;  // for a response
@@ -72,6 +71,8 @@ struct save {
     uint64_t revision;         // the snapshot's minimum revision
     consens_client_t *client;  // for that node only: snapshot files differ
     struct snapshot_head head; // all zero before the first part
+    struct gateway gateway;    // of a URL
+    bool is_older;             // see older_node.h
     int part_code;             // of the last part from a URL
     uint64_t give_up_ms;       // of the wait for its first one
 };
@@ -97,10 +98,6 @@ static int check_preparation(const struct save *save, const struct consens_answe
 /* Chooses the first endpoint of the mask that serves a linearizable read. Any key will do. */
 static int choose_confirmed(struct save *save, uint32_t mask)
 {
-    if (save->url != nullptr) {
-        save->index = (uint32_t)__builtin_ctz(mask);
-        return CLI_OK;
-    }
     consens_client_t *client = target_connect(&save->target, mask);
     if (client == nullptr) {
         return CLI_USAGE;
@@ -148,40 +145,14 @@ static uint64_t fetch_revision(struct save *save, uint32_t index, bool *is_denie
     return revision;
 }
 
-/* Directs further requests to this one client URL, and logs in there. Returns an exit code. */
-static int select_url(const struct save *save, uint32_t index)
-{
-    return etcd_url_select(save->url, &save->target.endpoints.items[index],
-                           (uint32_t)save->timeout_ms);
-}
-
-/* Returns the revision of the node at a client URL, for choosing the newest one; 0 on failure. */
-static uint64_t
-fetch_url_revision(const struct save *save, uint32_t index, bool *is_denied)
-{
-    json_t *reply = nullptr;
-    const char *revision = "0";
-    int code = select_url(save, index);
-    code = code == CLI_OK
-               ? etcd_url_call(save->url, "/v3/maintenance/status", "{}", &reply)
-               : code;
-    (void)json_unpack(reply, "{s{ss}}", "header", "revision", &revision);
-    uint64_t number = strtoull(revision, nullptr, 10);
-    *is_denied = *is_denied || code == CLI_DENIED;
-    json_decref(reply);
-    return number;
-}
-
 /* Chooses the endpoint of the mask with the highest revision. */
 static int choose_newest(struct save *save, uint32_t mask)
 {
     bool is_denied = false;
     save->revision = 0;
     for (uint32_t i = 0; i < save->target.endpoints.count; i++) {
-        uint64_t revision = (mask >> i & 1u) == 0 ? 0
-                            : save->url != nullptr
-                                ? fetch_url_revision(save, i, &is_denied)
-                                : fetch_revision(save, i, &is_denied);
+        uint64_t revision =
+            (mask >> i & 1u) == 0 ? 0 : fetch_revision(save, i, &is_denied);
         if (revision > save->revision) {
             save->revision = revision;
             save->index = i;
@@ -204,7 +175,7 @@ static consens_future_t *request_first_part(const struct save *save)
     struct consens_request *request = remote_request(OP_SNAPSHOT, nullptr);
     request->base.min_revision = save->revision;
     request->base.consistency =
-        save->remote.flags[OPTION_CONSISTENCY] ? CONSENS_LOCAL : CONSENS_LINEARIZABLE;
+        save->remote.flags[OPTION_CONSISTENCY] ? REQUEST_LOCAL : REQUEST_LINEARIZABLE;
     return remote_send_timed(save->client, request, save->part_ms);
 }
 
@@ -390,41 +361,47 @@ static bool take_url_part(void *context, struct cs_view part)
 static bool may_wait_for_url(void *context)
 {
     const struct save *save = context;
-    return clock_now_ms() < save->give_up_ms &&
-           (save->url == nullptr || etcd_url_is_live(save->url));
-}
-
-static int
-fetch_from_client_url(struct save *save, const char *path, const struct fetch_sink *sink)
-{
-    const int code = select_url(save, save->index);
-    save->url->request.patience_ms = (uint32_t)save->part_ms;
-    return code == CLI_OK ? etcd_url_download(save->url, path, sink) : code;
+    struct fetch_request probe = save->gateway.request;
+    struct fetch_response response = {};
+    struct error ignored = {};
+    probe.path = "/-/live";
+    probe.sink = nullptr;
+    const bool is_live = clock_now_ms() < save->give_up_ms &&
+                         fetch_get(&probe, &response, &ignored) == FETCH_OK;
+    json_decref(response.body);
+    return is_live;
 }
 
 static int
 fetch_from_gateway(struct save *save, const char *path, const struct fetch_sink *sink)
 {
-    struct gateway gateway;
+    struct gateway *gateway = &save->gateway;
     struct fetch_response response = {};
     struct error reason = {};
-    if (gateway_open(&gateway, &save->target.endpoints.items[save->index],
+    enum fetch_outcome outcome = FETCH_REFUSED;
+    if (gateway_open(gateway, &save->target.endpoints.items[save->index],
                      save->tunnels[save->index], &save->target.credential, &reason)) {
-        gateway.request.path = path;
-        gateway.request.patience_ms = (uint32_t)save->part_ms;
-        gateway.request.sink = sink;
-        if (fetch_get(&gateway.request, &response, &reason) == FETCH_OK) {
-            gateway_explain(&response, &reason);
+        gateway->request.patience_ms = (uint32_t)save->part_ms;
+        if (save->is_older) {
+            older_node_log_in(gateway);
         }
+        gateway->request.path = path;
+        gateway->request.sink = sink;
+        outcome = gateway_fetch(&gateway->request, &response, &reason);
     }
-    gateway_close(&gateway);
+    if (outcome == FETCH_OK &&
+        !(save->is_older && older_node_explain(&response, &reason))) {
+        gateway_explain(&response, &reason);
+    }
+    gateway_close(gateway);
     json_decref(response.body);
     if (response.status == 200) {
         return CLI_OK;
     }
     log_message("consens snapshot: %s: %s", endpoint_of(save), reason.text);
-    return response.status == 401 || response.status == 403 ? CLI_DENIED
-                                                            : CLI_NOT_APPLIED;
+    return outcome == FETCH_REFUSED || response.status == 401 || response.status == 403
+               ? CLI_DENIED
+               : CLI_NOT_APPLIED;
 }
 
 /* Downloads the file in one response. A node that stalls is marked for a slower retry. */
@@ -438,8 +415,7 @@ static int download_url(struct save *save)
     save->revision = 0;
     save->part_code = CLI_OK;
     save->give_up_ms = clock_now_ms() + CREATE_MS_MAX;
-    int code = save->url != nullptr ? fetch_from_client_url(save, path, &sink)
-                                    : fetch_from_gateway(save, path, &sink);
+    int code = fetch_from_gateway(save, path, &sink);
     code = code == CLI_OK ? save->part_code : code;
     if (code == CLI_OK &&
         (save->head.file_bytes == 0 || save->output.bytes < save->head.file_bytes)) {
@@ -473,9 +449,8 @@ static int verify(const struct save *save)
 
 static int try_node(struct save *save)
 {
-    int code = save->url != nullptr || save->tunnels[save->index][0] != '\0'
-                   ? download_url(save)
-                   : download(save);
+    int code =
+        save->tunnels[save->index][0] != '\0' ? download_url(save) : download(save);
     consens_client_destroy(&save->client);
     return code == CLI_OK ? verify(save) : code;
 }
@@ -485,10 +460,27 @@ static bool is_final(const struct save *save, int code)
     return code == CLI_OK || code == CLI_IO_ERROR || !output_can_begin(&save->output);
 }
 
+/* Such nodes cannot be compared, so --local needs a single endpoint. CLI_CONTINUE: try the others. */
+static int try_older_nodes(struct save *save, uint32_t *mask)
+{
+    char address[HOST_ADDRESS_BYTES];
+    int code = CLI_CONTINUE;
+    while (
+        (!save->remote.flags[OPTION_CONSISTENCY] || save->target.endpoints.count == 1) &&
+        older_node_find(&save->target.endpoints, *mask, &save->index, address)) {
+        memcpy(save->tunnels[save->index], address, sizeof address);
+        save->is_older = true;
+        code = try_node(save);
+        save->is_older = false;
+        *mask = is_final(save, code) ? 0 : *mask & ~(1u << save->index);
+    }
+    return *mask == 0 ? code : CLI_CONTINUE;
+}
+
 /* Tries each endpoint of the mask at most once. */
 static int try_nodes(struct save *save, uint32_t mask)
 {
-    int code = CLI_NOT_APPLIED;
+    int code = try_older_nodes(save, &mask);
     for (uint32_t left = save->target.endpoints.count; left > 0 && mask != 0; left--) {
         code = save->remote.flags[OPTION_CONSISTENCY] ? choose_newest(save, mask)
                                                       : choose_confirmed(save, mask);
@@ -649,14 +641,9 @@ int cli_save_snapshot(const struct remote *given, const struct save_options *opt
         !remote_read_timeout(remote, &save.timeout_ms) || !read_series(&save)) {
         return CLI_USAGE;
     }
-    struct etcd_url url;
     int code = target_read_credential(remote->command, &remote->target);
     hints_note(remote);
-    code = code == CLI_OK ? etcd_url_find(remote, (uint32_t)save.timeout_ms, &url) : code;
     if (code == CLI_OK) {
-        save.url = &url;
-        save.target.endpoints = url.endpoints;
-    } else if (code == CLI_CONTINUE) {
         code = target_find(remote->command, &remote->target, &save.target);
     }
     if (code != CLI_OK) {

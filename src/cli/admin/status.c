@@ -1,7 +1,6 @@
 /*
  * status.c - `consens status`: all fields for a pipe, and one screen for a terminal.
  */
-#include "base/clock.h"
 #include "base/escape.h"
 #include "base/extremes.h"
 #include "base/json.h"
@@ -11,9 +10,9 @@
 #include "cli/admin/named_node.h"
 #include "cli/commands.h"
 #include "cli/console.h"
-#include "cli/remote/etcd_url.h"
 #include "cli/remote/hints.h"
 #include "cli/remote/local_time.h"
+#include "cli/remote/remote.h"
 #include "cli/terminal/terminal.h"
 #include "protocol/wire/in_json.h"
 
@@ -22,29 +21,25 @@
 #include <stdlib.h>
 #include <string.h>
 
+struct status_options {
+    bool shows_all;
+    const char *node;
+};
+
+static const struct status_options *options_of(const struct remote *remote)
+{
+    return remote->own;
+}
+
 const struct cli_option cli_status_options[] = {
-    {"all", nullptr, CLI_FIELD(struct remote, shows_all),
+    {"all", nullptr, REMOTE_OWN(struct status_options, shows_all),
      .help = "on a terminal, show all warnings and fields"},
-    {"node", "NAME", CLI_FIELD(struct remote, node),
+    {"node", "NAME", REMOTE_OWN(struct status_options, node),
      .help = "show the status of this member"},
-    ETCD_URL_OPTIONS,
     {},
 };
 
 #define DUMP_FLAGS (JSON_COMPACT | JSON_ENSURE_ASCII | JSON_REAL_PRECISION(15))
-
-struct source { // the node whose status is shown
-    consens_client_t *client;
-    struct etcd_url *url; // instead of the client, or NULL
-};
-
-/* Returns the page as compact JSON, for free(). */
-static char *text_of(json_t *page)
-{
-    char *text = json_dumps(page, DUMP_FLAGS);
-    json_decref(page);
-    return text;
-}
 
 /* ---- as indented lines ---- */
 
@@ -52,7 +47,7 @@ enum { STEP = 2 };
 
 struct layout {
     struct cs_buffer *out;
-    bool is_ascii; // strings are escaped as text_of() does it, and not as a node does
+    bool is_ascii; // strings are escaped as ASCII, and not as a node does
 };
 
 /* A string keeps the escapes of JSON, so that it is safe on a terminal, but not its quotes. */
@@ -194,18 +189,11 @@ static enum tone tone_of(const json_t *status)
 }
 
 /* NULL: the node refuses the request, or has stopped responding. */
-static json_t *fetch_members(struct source source)
+static json_t *fetch_members(consens_client_t *client)
 {
     json_t *members = nullptr;
-    if (source.url != nullptr) {
-        json_t *page = nullptr;
-        (void)etcd_url_call(source.url, "/-/members", nullptr, &page);
-        members = json_incref(json_object_get(page, "members"));
-        json_decref(page);
-        return members;
-    }
-    consens_future_t *future = remote_send_timed(
-        source.client, remote_request(OP_MEMBERS, nullptr), TABLE_TIMEOUT_MS);
+    consens_future_t *future =
+        remote_send_timed(client, remote_request(OP_MEMBERS, nullptr), TABLE_TIMEOUT_MS);
     const struct consens_answer *answer = consens_future_get(future);
     if (answer->code == CONSENS_OK) {
         members = member_rows_read(view_of(answer->value, answer->value_bytes));
@@ -329,20 +317,22 @@ static void print_footer(const json_t *status, size_t hidden_warnings)
 
 /* The summary, the table and the warnings, and then the other fields or a footer. */
 static void
-print_overview(const struct remote *remote, struct source source, json_t *status)
+print_overview(const struct remote *remote, consens_client_t *client, json_t *status)
 {
     const struct winsize size = terminal_size(stdout);
-    struct screen screen = {
-        .columns = size.ws_col,
-        .rows = remote->shows_all ? SIZE_MAX : minus(size.ws_row, has_shares(status))};
+    struct screen screen = {.columns = size.ws_col,
+                            .rows = options_of(remote)->shows_all
+                                        ? SIZE_MAX
+                                        : minus(size.ws_row, has_shares(status))};
     put_text("", tone_of(status), json_object_get(status, "summary"), &screen);
     text_append(&screen.lines, "\n");
-    json_t *members = fetch_members(source);
+    json_t *members = fetch_members(client);
     if (json_array_size(members) > 0) {
-        member_rows_add_overview(members, remote->shows_all ? SIZE_MAX : size.ws_col,
+        member_rows_add_overview(members,
+                                 options_of(remote)->shows_all ? SIZE_MAX : size.ws_col,
                                  &screen.lines);
         text_append(&screen.lines, "\n");
-        if (remote->shows_all) {
+        if (options_of(remote)->shows_all) {
             member_rows_add_details(members, &screen.lines);
             text_append(&screen.lines, "\n");
         }
@@ -353,7 +343,7 @@ print_overview(const struct remote *remote, struct source source, json_t *status
         put_warnings("warning: ", json_object_get(status, "warnings"), &screen);
     hidden += put_warnings("finding: ", json_object_get(status, "findings"), &screen);
     console_print(&screen.lines);
-    if (!remote->shows_all) {
+    if (!options_of(remote)->shows_all) {
         print_footer(status, hidden);
     } else {
         (void)json_object_del(status, "summary");
@@ -369,23 +359,23 @@ print_overview(const struct remote *remote, struct source source, json_t *status
  */
 static bool is_from_named(const struct remote *remote, const json_t *status)
 {
-    bool is_named =
-        view_is_text(in_json_view(json_object_get(status, "node")), remote->node);
+    bool is_named = view_is_text(in_json_view(json_object_get(status, "node")),
+                                 options_of(remote)->node);
     if (!is_named) {
         log_message("consens status: another node responds at the address that %s "
                     "advertises. Give its address with --endpoints, and omit --node",
-                    remote->node);
+                    options_of(remote)->node);
     }
     return is_named;
 }
 
 static int print(const struct remote *remote,
-                 struct source source,
+                 consens_client_t *client,
                  const struct consens_answer *answer)
 {
     json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
     int code = CLI_OK;
-    if (remote->node != nullptr && !is_from_named(remote, status)) {
+    if (options_of(remote)->node != nullptr && !is_from_named(remote, status)) {
         code = CLI_NOT_APPLIED;
     } else if (remote->is_json) {
         remote_print_line(remote, answer);
@@ -393,9 +383,9 @@ static int print(const struct remote *remote,
         log_message("consens status: the status is malformed; --json shows it");
         code = CLI_NOT_APPLIED;
     } else if (terminal_is(stdout)) {
-        print_overview(remote, source, status);
+        print_overview(remote, client, status);
     } else {
-        print_status(status, source.url != nullptr);
+        print_status(status, false);
     }
     json_decref(status);
     return console_flush(code);
@@ -416,77 +406,27 @@ static int check_one_cluster(consens_client_t *client, uint32_t timeout_ms)
 }
 
 /* A terminal's table is requested with the same client, so that it is from the same node. */
-static int show_native(const struct remote *remote, uint32_t timeout_ms)
+int cli_run_status(struct remote *remote)
 {
+    uint64_t timeout_ms = CONSENS_TIMEOUT_MS;
+    if (!remote_read_timeout(remote, &timeout_ms)) {
+        return CLI_USAGE;
+    }
     consens_client_t *client = nullptr;
     consens_request_t *request = consens_request_status();
     int code = !remote_set_options(remote, request) ? CLI_USAGE
-               : remote->node != nullptr            ? named_node_connect(remote, &client)
-                                                    : remote_connect(remote, &client);
+               : options_of(remote)->node != nullptr
+                   ? named_node_connect(remote, options_of(remote)->node, &client)
+                   : remote_connect(remote, &client);
     if (code == CLI_OK) {
-        consens_request_set_timeout(request, timeout_ms);
         consens_future_t *future = consens_send(client, request);
         const struct consens_answer *answer = consens_future_get(future);
         code = remote_check(remote, answer);
-        code = code == CLI_OK ? print(remote, (struct source){.client = client}, answer)
-                              : code;
-        code = code == CLI_OK ? check_one_cluster(client, timeout_ms) : code;
+        code = code == CLI_OK ? print(remote, client, answer) : code;
+        code = code == CLI_OK ? check_one_cluster(client, (uint32_t)timeout_ms) : code;
         consens_future_destroy(&future);
         consens_client_destroy(&client);
     }
     consens_request_destroy(&request);
     return code;
-}
-
-/* Replaces *page by the status of the member in --node, which must be of the same cluster. */
-static int turn_to_named(const struct remote *remote, struct etcd_url *url, json_t **page)
-{
-    json_t *first = *page;
-    *page = nullptr;
-    int code = etcd_url_aim(url, remote->node);
-    code = code == CLI_OK ? etcd_url_call(url, "/-/status", nullptr, page) : code;
-    if (code == CLI_OK && !json_equal(json_object_get(first, "cluster_id"),
-                                      json_object_get(*page, "cluster_id"))) {
-        log_message(
-            "consens status: the node at the URL that %s advertises is not in this "
-            "cluster. Give its address with --endpoints, and omit --node",
-            remote->node);
-        code = CLI_NOT_APPLIED;
-    }
-    json_decref(first);
-    return code;
-}
-
-static int show_url(const struct remote *remote, struct etcd_url *url)
-{
-    json_t *page = nullptr;
-    etcd_url_use_password(url);
-    int code = etcd_url_call(url, "/-/status", nullptr, &page);
-    if (code == CLI_OK && remote->node != nullptr &&
-        !view_is_text(in_json_view(json_object_get(page, "node")), remote->node)) {
-        code = turn_to_named(remote, url, &page);
-    }
-    char *text = text_of(page);
-    const struct consens_answer answer = {.value = text,
-                                          .value_bytes = view_of_text(text).bytes};
-    code = code == CLI_OK ? print(remote, (struct source){.url = url}, &answer) : code;
-    free(text);
-    return code == CLI_OK && url->has_two_clusters ? CLI_NOT_APPLIED : code;
-}
-
-/* Tries the endpoints as client URLs first: a node started as etcd may have no native port. */
-int cli_run_status(struct remote *remote)
-{
-    uint64_t timeout_ms = CONSENS_TIMEOUT_MS;
-    struct etcd_url url;
-    if (!remote_read_timeout(remote, &timeout_ms)) {
-        return CLI_USAGE;
-    }
-    const uint64_t until_ms = clock_now_ms() + timeout_ms;
-    int code = etcd_url_find(remote, (uint32_t)timeout_ms, &url);
-    const uint32_t left_ms = (uint32_t)larger(minus(until_ms, clock_now_ms()), 1);
-    url.request.patience_ms = (uint32_t)timeout_ms;
-    return code == CLI_CONTINUE ? show_native(remote, left_ms)
-           : code == CLI_OK     ? show_url(remote, &url)
-                                : code;
 }

@@ -28,6 +28,26 @@
 #include <string.h>
 #include <unistd.h>
 
+struct token_options { // also of `whoami`
+    struct cli_list read;
+    struct cli_list write;
+    bool is_monitor;
+    bool is_admin;
+    bool is_https_only;
+    const char *from; // the file of a declared token
+    bool replaces;
+    bool may_delegate;
+    bool ends_delegate;
+    const char *ttl;
+    const char *quota;
+    bool is_long;
+};
+
+static const struct token_options *options_of(const struct remote *remote)
+{
+    return remote->own;
+}
+
 enum {
     NAME_COLUMN = 16,
     // A script may add the first token while the cluster is still forming.
@@ -173,7 +193,7 @@ static void print_json(const struct remote *remote, const struct consens_answer 
 /* Prints the JSON itself if it cannot be parsed, so that no token is ever left out. */
 static void print_users(const struct remote *remote, const struct consens_answer *answer)
 {
-    const bool is_long = remote->shows_all;
+    const bool is_long = options_of(remote)->is_long;
     struct table table = table_of(
         is_long ? "NAME\tEXPIRES\t?CREATED\tCREATED BY\tLAST USED\t>USED\t>QUOTA\tRIGHTS"
                 : "NAME\tRIGHTS");
@@ -221,14 +241,14 @@ static void add_grants(struct user *user, const struct cli_list *prefixes, bool 
     }
 }
 
-static bool has_rights(const struct token_rights *rights)
+static bool has_rights(const struct token_options *rights)
 {
     return rights->read.count > 0 || rights->write.count > 0 || rights->is_monitor ||
            rights->is_admin;
 }
 
 /* The terms that the options give. Here and below, false: an error was printed. */
-static bool read_terms(const struct token_rights *rights, struct user *out_user)
+static bool read_terms(const struct token_options *rights, struct user *out_user)
 {
     static const struct value_rule TTL = {VALUE_DURATION, 1, USER_TTL_MS_MAX, 0};
     static const struct value_rule QUOTA = {VALUE_BYTES, 0, INT64_MAX, 0};
@@ -357,7 +377,7 @@ static bool read_declared(const char *path, struct token *out_token)
 static int declare(const struct remote *remote, const struct user *user)
 {
     struct token token;
-    if (!read_declared(remote->rights.from, &token)) {
+    if (!read_declared(options_of(remote)->from, &token)) {
         return CLI_USAGE;
     }
     return remote_run(remote, request_add(*user, &token), remote_print_word,
@@ -414,7 +434,7 @@ static const char *const NAMES[SUBCOMMANDS] = {"add",     "set",  "ls", "rm",
 static const char *find_bad_option(enum subcommand subcommand,
                                    const struct remote *remote)
 {
-    const struct token_rights *rights = &remote->rights;
+    const struct token_options *rights = options_of(remote);
     if (subcommand != ADD && subcommand != SET &&
         (has_rights(rights) || rights->may_delegate || rights->ends_delegate ||
          rights->ttl != nullptr || rights->quota != nullptr)) {
@@ -427,7 +447,8 @@ static const char *find_bad_option(enum subcommand subcommand,
     if (rights->replaces && rights->from == nullptr) {
         return "--replace needs --from FILE, with a token of \"consens token new\"";
     }
-    return subcommand != LS && remote->shows_all ? "only \"token ls\" takes -l" : nullptr;
+    return subcommand != LS && options_of(remote)->is_long ? "only \"token ls\" takes -l"
+                                                           : nullptr;
 }
 
 static bool check_names(const char *command, const struct cli_arguments *names)
@@ -492,11 +513,11 @@ int cli_run_token(struct remote *remote)
     const struct cli_arguments rest = {all.count - 1, all.values + 1};
     struct user user;
     if (!check_arguments(subcommand, &rest, remote) ||
-        !read_terms(&remote->rights, &user)) {
+        !read_terms(options_of(remote), &user)) {
         return CLI_USAGE;
     }
     bool prints_token = subcommand == NEW || subcommand == ROOT ||
-                        (subcommand == ADD && remote->rights.from == nullptr);
+                        (subcommand == ADD && options_of(remote)->from == nullptr);
     if (prints_token && !output_make_private(STDOUT_FILENO)) {
         log_message("consens token: stdout is a file that other users can read, and its "
                     "mode cannot be changed, so no token was made. Run \"chmod 600\" on "
@@ -523,7 +544,7 @@ int cli_run_token(struct remote *remote)
     if (subcommand == SET) {
         return set(remote, &user);
     }
-    if (remote->rights.from != nullptr) {
+    if (options_of(remote)->from != nullptr) {
         return declare(remote, &user);
     }
     return subcommand == ADD ? add(remote, name, &user)
@@ -531,42 +552,41 @@ int cli_run_token(struct remote *remote)
                                           remote_print_word, remote_print_json);
 }
 
-#define FIELD(name) CLI_FIELD(struct remote, name)
+#define FIELD(name) REMOTE_OWN(struct token_options, name)
 const struct cli_option cli_token_options[] = {
     {.help = "\n"
              "add prints a new token, which cannot be shown again. Its rights are:\n"},
-    {"read", "PREFIX", FIELD(rights.read),
-     "read the keys that begin with PREFIX, such as web/"},
-    {"write", "PREFIX", FIELD(rights.write), "write and read them"},
-    {"monitor", nullptr, FIELD(rights.is_monitor),
+    {"read", "PREFIX", FIELD(read), "read the keys that begin with PREFIX, such as web/",
+     .is_key = true},
+    {"write", "PREFIX", FIELD(write), "write and read them", .is_key = true},
+    {"monitor", nullptr, FIELD(is_monitor),
      "read the status, the members and the metrics"},
-    {"admin", nullptr, FIELD(rights.is_admin),
+    {"admin", nullptr, FIELD(is_admin),
      "everything, including tokens, backups and leadership"},
-    {"https-only", nullptr, FIELD(rights.is_https_only),
+    {"https-only", nullptr, FIELD(is_https_only),
      "deny the token the client port, and thus this program"},
     {.help =
          "\n"
          "set replaces all rights if one is given. It changes these only if given:\n"},
-    {"ttl", "TIME", FIELD(rights.ttl),
-     "expire after TIME, such as 90d, or never; a child: 24h"},
-    {"delegate", nullptr, FIELD(rights.may_delegate),
+    {"ttl", "TIME", FIELD(ttl), "expire after TIME, such as 90d, or never; a child: 24h"},
+    {"delegate", nullptr, FIELD(may_delegate),
      "manage children NAME/CHILD, within its own rights"},
-    {"no-delegate", nullptr, FIELD(rights.ends_delegate), "no longer manage them"},
-    {"quota", "SIZE", FIELD(rights.quota),
+    {"no-delegate", nullptr, FIELD(ends_delegate), "no longer manage them"},
+    {"quota", "SIZE", FIELD(quota),
      "bound the data of NAME and its children; 0: no bound"},
     {.help = "\n"
              "With a token of \"token new\", add can be repeated:\n"},
-    {"from", "FILE", FIELD(rights.from), "read the token from FILE; - is stdin"},
-    {"replace", nullptr, FIELD(rights.replaces),
+    {"from", "FILE", FIELD(from), "read the token from FILE; - is stdin"},
+    {"replace", nullptr, FIELD(replaces),
      "replace NAME if it differs, and end its children"},
     {.help = "\n"},
-    {"long", nullptr, FIELD(shows_all), .letter = 'l',
+    {"long", nullptr, FIELD(is_long), .letter = 'l',
      .help = "for ls: also the expiry, origin, last use and data"},
     {},
 };
 
 const struct cli_option cli_whoami_options[] = {
-    {"long", nullptr, FIELD(shows_all), .letter = 'l',
+    {"long", nullptr, FIELD(is_long), .letter = 'l',
      .help = "also show the expiry, origin, last use and data"},
     {},
 };

@@ -1,7 +1,6 @@
 /*
  * top.c - `consens top` shows which callers load the cluster, and `consens brake` limits the
- * request rate of one of them for a time. Any node serves both for its whole cluster, on a native
- * port or on a client URL of etcd's API.
+ * request rate of one of them for a time. Any node serves both for its whole cluster.
  */
 #include "base/json.h"
 #include "base/log.h"
@@ -9,7 +8,9 @@
 #include "cli/admin/top_keys.h"
 #include "cli/admin/top_view.h"
 #include "cli/console.h"
-#include "cli/remote/etcd_url.h"
+#include "cli/remote/remote.h"
+#include "cli/remote/sources.h"
+#include "cli/remote/url.h"
 #include "cli/terminal/terminal.h"
 #include "client/request.h"
 #include "protocol/wire/in_json.h"
@@ -19,42 +20,42 @@
 
 enum { REFRESH_MS = 2000 };
 
-const struct cli_option cli_top_options[] = {ETCD_URL_OPTIONS, {}};
+struct brake_options {
+    const char *duration;
+};
+
 const struct cli_option cli_brake_options[] = {
-    {"for", "TIME", CLI_FIELD(struct remote, duration),
+    {"for", "TIME", REMOTE_OWN(struct brake_options, duration),
      .help = "how long the brake lasts, from 1s to 24h"},
-    ETCD_URL_OPTIONS,
     {},
 };
 
 struct link {
     const struct remote *remote;
-    consens_client_t *client; // NULL: it uses `url`
-    struct target target;
-    struct etcd_url url;
+    consens_client_t *client;
 };
 
-/* Tries the endpoints as client URLs first: a node started as etcd may have no native port. */
-static int open_link(const struct remote *remote, struct link *out)
+/* Unlike other commands, these take etcdctl's endpoints if nothing else names the cluster. */
+static int open_link(struct remote *remote, struct link *out)
 {
-    *out = (struct link){.remote = remote};
-    int code = etcd_url_open(remote, &out->url);
-    if (code != CLI_CONTINUE) {
-        return code;
+    static char text[ENVIRONMENT_TEXT_BYTES];
+    struct sources own = {};
+    struct endpoints parsed;
+    struct error ignored;
+    sources_read(&remote->target, &own);
+    const char *list = environment_read("ETCDCTL_ENDPOINTS", text);
+    if (own.endpoints == nullptr && own.config == nullptr && list != nullptr &&
+        sources_check_filled(&remote->target, &ignored) &&
+        endpoints_parse_with(url_read_endpoint, list, &parsed, &ignored)) {
+        remote->target.endpoints = list;
     }
-    code = target_find(remote->command, &remote->target, &out->target);
-    out->client =
-        code == CLI_OK ? target_connect(&out->target, TARGET_ANY_NODE) : nullptr;
-    return code == CLI_OK && out->client == nullptr ? CLI_USAGE : code;
+    *out = (struct link){.remote = remote};
+    return remote_connect(remote, &out->client);
 }
 
 /* `order` is the JSON of a brake, or NULL. */
 static int ask(struct link *link, const char *order, json_t **out_report)
 {
-    if (link->client == nullptr) {
-        return etcd_url_call(&link->url, order != nullptr ? "/-/brake" : "/-/callers",
-                             order, out_report);
-    }
     consens_request_t *request = request_of(order != nullptr ? OP_BRAKE : OP_CALLERS,
                                             nullptr, 0, order, view_of_text(order).bytes);
     consens_future_t *future = consens_send(link->client, request);
@@ -152,6 +153,7 @@ int cli_run_top(struct remote *remote)
 static bool
 write_order(const struct remote *remote, struct cs_buffer *out, struct error *why)
 {
+    const struct brake_options *options = remote->own;
     const struct cli_arguments given = remote->arguments;
     const struct value_rule rates = {VALUE_COUNT, .max = BRAKE_RATE_MAX};
     const struct value_rule times = {VALUE_DURATION, 1000,
@@ -159,14 +161,14 @@ write_order(const struct remote *remote, struct cs_buffer *out, struct error *wh
     struct value rate = {};
     struct value duration = {};
     if (given.count != 2 ||
-        (strcmp(given.values[1], "off") == 0) != (remote->duration == nullptr)) {
+        (strcmp(given.values[1], "off") == 0) != (options->duration == nullptr)) {
         return error_set(why,
                          "expected CALLER RATE --for TIME, such as ci 10 --for 15m; or "
                          "CALLER off. \"consens top\" lists callers and brakes");
     }
-    if (remote->duration != nullptr &&
+    if (options->duration != nullptr &&
         (!value_parse(&rates, given.values[1], &rate, why) ||
-         !value_parse(&times, remote->duration, &duration, why))) {
+         !value_parse(&times, options->duration, &duration, why))) {
         return false;
     }
     struct json json = json_open_line(out);

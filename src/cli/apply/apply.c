@@ -15,20 +15,34 @@
 
 #include <sys/stat.h>
 
+struct apply_options {
+    struct rollback_options report; // must come first
+    bool skips_invalid;
+    const char *source; // --from
+    bool reports_drift;
+    bool may_split;
+};
+
+static const struct apply_options *options_of(const struct remote *remote)
+{
+    return remote->own;
+}
+
 const struct cli_option cli_apply_options[] = {
-    {"from", "SOURCE", CLI_FIELD(struct remote, apply.source),
+    {"from", "SOURCE", REMOTE_OWN(struct apply_options, source),
      .help = "take the keys from the prefix SOURCE, in place of DIR;\n"
-             "with --revision, as they were then"},
+             "with --revision, as they were then",
+     .is_key = true},
     ROLLBACK_OPTIONS,
     {"if-revision", "N", CLI_FIELD(struct remote, values[OPTION_IF_REVISION]),
      .help = "only if neither prefix has changed since revision N,\n"
              "which is that of the preview"},
-    {"exit-code", nullptr, CLI_FIELD(struct remote, apply.reports_drift),
+    {"exit-code", nullptr, REMOTE_OWN(struct apply_options, reports_drift),
      .help = "exit with 1 if the preview shows a difference"},
-    {"split", nullptr, CLI_FIELD(struct remote, apply.may_split),
+    {"split", nullptr, REMOTE_OWN(struct apply_options, may_split),
      .help = "write a large change in several transactions, so that\n"
              "readers can see it half done"},
-    {"skip-invalid", nullptr, CLI_FIELD(struct remote, delivery.skips_invalid),
+    {"skip-invalid", nullptr, REMOTE_OWN(struct apply_options, skips_invalid),
      .help = "keep the keys that cannot be files"},
     {"force", nullptr, CLI_FIELD(struct remote, is_forced),
      .help = "delete most keys, or keys that cannot be files; or\n"
@@ -68,7 +82,7 @@ static bool looks_swapped(const char *prefix, const char *path)
 static const char *find_misuse(const struct remote *given)
 {
     char *const *arguments = given->arguments.values;
-    const char *source = given->apply.source;
+    const char *source = options_of(given)->source;
     if (given->arguments.count != (source == nullptr ? 2 : 1)) {
         return "expected a prefix and then a directory, or a prefix and --from: consens "
                "apply app/ ./conf, or consens apply prod/ --from staging/";
@@ -83,7 +97,7 @@ static const char *find_misuse(const struct remote *given)
         return "the prefix ends in \"//\", as if a variable were unset. If that is "
                "meant, add --all";
     }
-    if (given->apply.reports_drift && given->rollback.is_confirmed) {
+    if (options_of(given)->reports_drift && options_of(given)->report.is_confirmed) {
         return "--exit-code only compares, so it excludes --yes";
     }
     if (source == nullptr && given->values[OPTION_REVISION] != nullptr) {
@@ -101,7 +115,7 @@ static bool read_arguments(struct apply *apply)
     const struct remote *given = apply->given;
     const struct value_rule rule = {.type = VALUE_COUNT, .min = 1, .max = INT64_MAX};
     const struct value_rule from_zero = {.type = VALUE_COUNT, .max = INT64_MAX};
-    const char *source = given->apply.source;
+    const char *source = options_of(given)->source;
     if (source != nullptr && !remote_check_prefix(given, source)) {
         return false;
     }
@@ -164,7 +178,7 @@ check_revision(struct apply *apply, const char *prefix, const struct key_list *c
 /* Reads the source at the revision of the prefix's listing, so that --if-revision covers both. */
 static int read_source(struct apply *apply)
 {
-    const char *prefix = apply->given->apply.source;
+    const char *prefix = options_of(apply->given)->source;
     const size_t bytes = strlen(prefix);
     const bool is_current = apply->source_revision == 0;
     struct key_list source = {};
@@ -191,7 +205,7 @@ static int make_plan(struct apply *apply)
 {
     struct apply_plan *plan = &apply->plan;
     plan->is_from_directory = apply->dir.path != nullptr;
-    plan->spares_invalid = apply->given->delivery.skips_invalid;
+    plan->spares_invalid = options_of(apply->given)->skips_invalid;
     plan->needs_values = apply->report.shows_values;
     int code =
         list(apply, &plan->listed, (struct key_list_query){.prefix = apply->prefix});
@@ -255,7 +269,7 @@ static int check_plan(const struct apply *apply)
     const struct apply_plan *plan = &apply->plan;
     const char *risk = apply->given->is_forced ? nullptr : find_risk(plan);
     const bool is_too_large =
-        !apply->given->apply.may_split && !apply_plan_is_atomic(plan);
+        !options_of(apply->given)->may_split && !apply_plan_is_atomic(plan);
     const size_t skip_count = plan->counts[UNDO_SKIP_CHANGED];
     if (skip_count > 0) {
         log_message("consens apply: the prefix cannot be made equal to the source, "
@@ -277,20 +291,39 @@ static int check_plan(const struct apply *apply)
 
 /* ---- the command ---- */
 
+static void print_hint(const struct remote *remote, uint64_t revision)
+{
+    const struct apply_options *own = remote->own;
+    char number[24];
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)revision);
+    // clang-format off
+    const char *const options[] = {
+        "--from", own->source,
+        "--revision", remote->values[OPTION_REVISION],
+        "--partial", remote->flags[OPTION_PARTIAL] ? HINTS_FLAG : nullptr,
+        "--all", remote->flags[OPTION_ALL] ? HINTS_FLAG : nullptr,
+        "--skip-invalid", own->skips_invalid ? HINTS_FLAG : nullptr,
+        "--split", own->may_split ? HINTS_FLAG : nullptr,
+        "--if-revision", number,
+        nullptr};
+    // clang-format on
+    hints_print_command(remote, options, remote->arguments);
+}
+
 static int preview(struct apply *apply)
 {
     const uint64_t revision = apply->plan.listed.revision;
     rollback_report_totals(&apply->report, 0, revision);
     const int flushed = console_flush(CLI_OK);
     const bool has_drift = apply->plan.changes.bytes > 0;
-    const bool reports_drift = apply->given->apply.reports_drift;
+    const bool reports_drift = options_of(apply->given)->reports_drift;
     if (flushed != CLI_OK || (reports_drift && !has_drift)) {
         return flushed;
     }
     const int code = check_plan(apply);
     if (code == CLI_OK && has_drift) {
         log_message("consens apply: to write this:");
-        hints_print_apply(apply->given, revision);
+        print_hint(apply->given, revision);
     }
     // An empty source is a mistake in the command. Any other refusal concerns only the write.
     const bool is_mistaken = !apply->given->is_forced && is_source_empty(&apply->plan);
@@ -321,11 +354,12 @@ static int write_all(struct apply *apply)
 
 int cli_run_apply(struct remote *remote)
 {
-    struct apply apply = {.given = remote,
-                          .report = {.remote = remote,
-                                     .shows_values = remote->rollback.shows_values,
-                                     .lists_writes = true}};
-    const bool is_confirmed = remote->rollback.is_confirmed;
+    struct apply apply = {
+        .given = remote,
+        .report = {.remote = remote,
+                   .shows_values = options_of(remote)->report.shows_values,
+                   .lists_writes = true}};
+    const bool is_confirmed = options_of(remote)->report.is_confirmed;
     if (!read_arguments(&apply)) {
         return CLI_USAGE;
     }

@@ -91,7 +91,8 @@ static struct child child_of(const struct env *env, const char *const *variables
     return (struct child){.command = "env",
                           .argv = env->remote->child_argv,
                           .variables = variables,
-                          .hides_credentials = !env->remote->delivery.keeps_credentials,
+                          .hides_credentials =
+                              !delivery_options_of(env->remote)->keeps_credentials,
                           .input = -1};
 }
 
@@ -161,31 +162,31 @@ static int supervise(struct env *env)
 /* ---- arguments ---------------------------------------------------------------------- */
 
 const struct cli_option cli_env_options[] = {
-    {"upcase", nullptr, CLI_FIELD(struct remote, delivery.is_upper_case),
+    {"upcase", nullptr, REMOTE_OWN(struct delivery_options, is_upper_case),
      "write the names in capitals: db/host is DB_HOST"},
-    {"allow", "NAME", CLI_FIELD(struct remote, delivery.allowed),
+    {"allow", "NAME", REMOTE_OWN(struct delivery_options, allowed),
      "let a key set this protected variable, such as PATH or\n"
      "NODE_OPTIONS; may be repeated"},
-    {"wait", "TIME", CLI_FIELD(struct remote, delivery.wait),
+    {"wait", "TIME", REMOTE_OWN(struct delivery_options, wait),
      "how long to wait for the first keys. Default: no limit"},
     {"allow-empty", nullptr, CLI_FIELD(struct remote, allows_empty),
      "run PROGRAM also if the prefix has no keys"},
-    {"skip-invalid", nullptr, CLI_FIELD(struct remote, delivery.skips_invalid),
+    {"skip-invalid", nullptr, REMOTE_OWN(struct delivery_options, skips_invalid),
      "run PROGRAM without the keys that cannot be variables"},
-    {"keep-credentials", nullptr, CLI_FIELD(struct remote, delivery.keeps_credentials),
+    {"keep-credentials", nullptr, REMOTE_OWN(struct delivery_options, keeps_credentials),
      "let PROGRAM inherit CONSENS_TOKEN, CONSENS_USER,\n"
      "CONSENS_PASSWORD and CONSENS_SECRET"},
-    {"restart", nullptr, CLI_FIELD(struct remote, delivery.restarts),
+    {"restart", nullptr, REMOTE_OWN(struct delivery_options, restarts),
      "restart PROGRAM whenever its variables change"},
-    {"kill-timeout", "TIME", CLI_FIELD(struct remote, delivery.kill_timeout),
+    {"kill-timeout", "TIME", REMOTE_OWN(struct delivery_options, kill_timeout),
      "at a restart, from SIGTERM to SIGKILL. Default: 30s"},
-    {"splay", "TIME", CLI_FIELD(struct remote, delivery.splay),
+    {"splay", "TIME", REMOTE_OWN(struct delivery_options, splay),
      "delay a restart by a random time up to this"},
     {}};
 
 static bool check_arguments(const struct remote *remote)
 {
-    const struct delivery_options *options = &remote->delivery;
+    const struct delivery_options *options = remote->own;
     if (!cli_allow_arguments("env", &remote->arguments, 1, "put the program after --")) {
         return false;
     }
@@ -207,7 +208,7 @@ static bool check_arguments(const struct remote *remote)
 
 int cli_run_env(struct remote *remote)
 {
-    const struct delivery_options *options = &remote->delivery;
+    const struct delivery_options *options = remote->own;
     struct env env = {.remote = remote,
                       .refusal = {.command = "env", .pause_max_ms = REPORT_REPEAT_MS}};
     uint64_t kill_ms = DEFAULT_KILL_MS;

@@ -322,10 +322,11 @@ int mirror_open(struct mirror *mirror,
         .follows = follows,
         .retry = {.command = remote->command, .pause_max_ms = PAUSE_MAX_MS},
     };
-    int code = mirror_read_time(remote, "wait", remote->delivery.wait, &wait_ms) &&
-                       check_request(remote, mirror->prefix)
-                   ? target_find(remote->command, &remote->target, &mirror->target)
-                   : CLI_USAGE;
+    int code =
+        mirror_read_time(remote, "wait", delivery_options_of(remote)->wait, &wait_ms) &&
+                check_request(remote, mirror->prefix)
+            ? target_find(remote->command, &remote->target, &mirror->target)
+            : CLI_USAGE;
     mirror->give_up_ms = wait_ms == UINT64_MAX ? wait_ms : clock_now_ms() + wait_ms;
     if (code != CLI_OK) {
         mirror_close(mirror);

@@ -22,6 +22,28 @@
 
 enum { MIRROR_KEYS_MAX = 100 * 1000, MIRROR_BYTES_MAX = 256 * 1024 * 1024 };
 
+struct delivery_options { // of `sync` and `env`
+    const char *wait;
+    bool skips_invalid;
+    bool keeps_credentials;
+    bool is_once;
+    const char *mode;
+    const char *reload_timeout;
+    const char *check;
+    const char *quiet_period;
+    bool restarts;
+    bool is_upper_case;
+    struct cli_list allowed;
+    const char *kill_timeout;
+    const char *splay;
+};
+
+static inline const struct delivery_options *
+delivery_options_of(const struct remote *remote)
+{
+    return remote->own;
+}
+
 struct mirror {
     char *prefix;
     struct key_set keys;

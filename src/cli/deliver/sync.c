@@ -53,7 +53,7 @@ fail(struct sync *sync, struct retry *retry, int code, const struct error *error
 {
     bool is_refused =
         code == CLI_UNUSABLE && sync->dir.is_refused && !sync->has_delivered;
-    if (sync->remote->delivery.is_once || is_refused ||
+    if (delivery_options_of(sync->remote)->is_once || is_refused ||
         sync->survivor_count == SURVIVORS_MAX) {
         report_line("sync", "%s", error->text);
         sync->code = code;
@@ -119,7 +119,8 @@ start_job(struct sync *sync, char *const *argv, uint64_t revision, const char *v
     struct child child = {.command = "sync",
                           .argv = argv,
                           .variables = variables,
-                          .hides_credentials = !sync->remote->delivery.keeps_credentials,
+                          .hides_credentials =
+                              !delivery_options_of(sync->remote)->keeps_credentials,
                           .input = child_input("", 0)};
     if (sync->reload_ms != 0) {
         uint64_t term_ms = clock_boot_ms() + sync->reload_ms;
@@ -149,7 +150,7 @@ static void start_check(struct sync *sync)
     } else if (path[0] == '\0') {
         update(sync);
     } else {
-        char *script = alloc_text(sync->remote->delivery.check);
+        char *script = alloc_text(delivery_options_of(sync->remote)->check);
         char *const argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, script, nullptr};
         start_job(sync, argv, sync->mirror.keys.revision, variable);
         sync->state = CHECKING;
@@ -179,7 +180,7 @@ static void finish_check(struct sync *sync)
     struct error error = {};
     target_dir_end_check(&sync->dir);
     (void)error_set(&error, "the new files are not delivered: the check \"%.300s\" ",
-                    sync->remote->delivery.check);
+                    delivery_options_of(sync->remote)->check);
     if (has_job_succeeded(sync, &sync->update, &error)) {
         update(sync);
     }
@@ -210,8 +211,8 @@ static void step_mirror(struct sync *sync)
         return;
     }
     sync->needs_update = true;
-    if (sync->mirror.is_changed &&
-        (sync->remote->delivery.check != nullptr || sync->skipped.count > 0)) {
+    if (sync->mirror.is_changed && (delivery_options_of(sync->remote)->check != nullptr ||
+                                    sync->skipped.count > 0)) {
         retry_hasten(&sync->update);
     }
     if (sync->mirror.is_changed && sync->has_delivered) {
@@ -279,7 +280,7 @@ static void step(struct sync *sync)
     }
     if (is_due(sync, next_update_ms(sync))) {
         sync->first_change_ms = 0;
-        if (sync->remote->delivery.check != nullptr) {
+        if (delivery_options_of(sync->remote)->check != nullptr) {
             start_check(sync);
         } else {
             update(sync);
@@ -298,7 +299,7 @@ static int run(struct sync *sync)
         if (sync->code != CLI_CONTINUE || sync->mirror.code != CLI_OK) {
             return sync->code != CLI_CONTINUE ? sync->code : sync->mirror.code;
         }
-        if (sync->remote->delivery.is_once && sync->mirror.has_copy &&
+        if (delivery_options_of(sync->remote)->is_once && sync->mirror.has_copy &&
             !sync->needs_update && !sync->needs_reload) {
             return CLI_OK;
         }
@@ -315,27 +316,27 @@ static void ignore_signal(int number)
 /* ---- arguments ---------------------------------------------------------------------- */
 
 const struct cli_option cli_sync_options[] = {
-    {"once", nullptr, CLI_FIELD(struct remote, delivery.is_once),
+    {"once", nullptr, REMOTE_OWN(struct delivery_options, is_once),
      "update DIR, run RELOAD if it is due, and exit"},
-    {"mode", "MODE", CLI_FIELD(struct remote, delivery.mode),
+    {"mode", "MODE", REMOTE_OWN(struct delivery_options, mode),
      "the permissions of the files, such as 644. Default: 600"},
-    {"wait", "TIME", CLI_FIELD(struct remote, delivery.wait),
+    {"wait", "TIME", REMOTE_OWN(struct delivery_options, wait),
      "how long to wait for the first keys. Default: no limit,\n"
      "or 0s with --once"},
     {"allow-empty", nullptr, CLI_FIELD(struct remote, allows_empty),
      "remove the files if the prefix has no keys"},
-    {"skip-invalid", nullptr, CLI_FIELD(struct remote, delivery.skips_invalid),
+    {"skip-invalid", nullptr, REMOTE_OWN(struct delivery_options, skips_invalid),
      "deliver the other keys if some cannot be files"},
-    {"keep-credentials", nullptr, CLI_FIELD(struct remote, delivery.keeps_credentials),
+    {"keep-credentials", nullptr, REMOTE_OWN(struct delivery_options, keeps_credentials),
      "let RELOAD and the check inherit CONSENS_TOKEN,\n"
      "CONSENS_USER, CONSENS_PASSWORD and CONSENS_SECRET"},
-    {"check", "COMMAND", CLI_FIELD(struct remote, delivery.check),
+    {"check", "COMMAND", REMOTE_OWN(struct delivery_options, check),
      "deliver new files only if this shell command succeeds;\n"
      "it finds them in $CONSENS_STAGED_DIR"},
-    {"quiet-period", "TIME", CLI_FIELD(struct remote, delivery.quiet_period),
+    {"quiet-period", "TIME", REMOTE_OWN(struct delivery_options, quiet_period),
      "deliver changes when none has followed for this time,\n"
      "but wait at most 4 times as long. Default: 0s"},
-    {"reload-timeout", "TIME", CLI_FIELD(struct remote, delivery.reload_timeout),
+    {"reload-timeout", "TIME", REMOTE_OWN(struct delivery_options, reload_timeout),
      "terminate a RELOAD or a check that runs longer;\n"
      "0s: never. Default: 1m"},
     {}};
@@ -351,7 +352,8 @@ static bool check_arguments(const struct remote *remote)
         log_message("consens sync: the command after -- is missing");
         return false;
     }
-    if (remote->delivery.check != nullptr && remote->delivery.check[0] == '\0') {
+    if (delivery_options_of(remote)->check != nullptr &&
+        delivery_options_of(remote)->check[0] == '\0') {
         log_message(
             "consens sync: --check: the command is empty, and would accept any files");
         return false;
@@ -375,7 +377,7 @@ static bool read_mode(const char *text, mode_t *out_mode)
 
 int cli_run_sync(struct remote *remote)
 {
-    const struct delivery_options *options = &remote->delivery;
+    const struct delivery_options *options = remote->own;
     struct sync sync = {
         .remote = remote,
         .reload_ms = DEFAULT_RELOAD_MS,

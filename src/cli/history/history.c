@@ -22,13 +22,13 @@ enum {
 };
 
 const struct cli_option cli_history_options[] = {
-    {"prefix", nullptr, CLI_FIELD(struct remote, is_prefix),
+    {"prefix", nullptr, REMOTE_OWN(struct history_options, is_prefix),
      .help = "list the writes to all keys that begin with KEY"},
-    {"since", "TIME", CLI_FIELD(struct remote, since),
+    {"since", "TIME", REMOTE_OWN(struct history_options, since),
      .help = "with --prefix: only from this time on, such as 09:00 or 24h"},
     {"limit", "N", CLI_FIELD(struct remote, values[OPTION_LIMIT]),
      .help = "only the latest N changes; with --prefix, 1000 by default"},
-    {"users", nullptr, CLI_FIELD(struct remote, shows_users),
+    {"users", nullptr, REMOTE_OWN(struct history_options, shows_users),
      .help = "print who made each change, also into a pipe"},
     {},
 };
@@ -159,13 +159,14 @@ static bool read_since(const char *text, uint64_t *out_s, struct error *out_erro
 
 int cli_run_history(struct remote *remote)
 {
+    const struct history_options *options = remote->own;
     const struct value_rule count = {.type = VALUE_COUNT,
                                      .min = 1,
-                                     .max = remote->is_prefix ? WRITES_MAX : INT64_MAX};
-    uint64_t limit = remote->is_prefix ? WRITES_DEFAULT : UINT64_MAX;
+                                     .max = options->is_prefix ? WRITES_MAX : INT64_MAX};
+    uint64_t limit = options->is_prefix ? WRITES_DEFAULT : UINT64_MAX;
     uint64_t timeout_ms = 0;
     if (remote->arguments.count != 1 ||
-        (remote->since != nullptr && !remote->is_prefix)) {
+        (options->since != nullptr && !options->is_prefix)) {
         log_message(
             "consens history: name one key: consens history KEY, or one prefix: consens "
             "history --prefix PREFIX [--since TIME]");
@@ -178,22 +179,22 @@ int cli_run_history(struct remote *remote)
     struct history_walk walk = {
         .remote = remote,
         .key = view_of_text(remote->arguments.values[0]),
-        .limit = remote->is_prefix ? limit : smaller(limit, WRITES_DEFAULT)};
+        .limit = options->is_prefix ? limit : smaller(limit, WRITES_DEFAULT)};
     if (!remote->is_json) {
         walk.table =
-            table_of(remote->is_prefix ? "REVISION\tTIME\tAGE\tEVENT\t!USER\tKEYS"
-                                       : "REVISION\tTIME\tAGE\tEVENT\t!USER\tVALUE");
+            table_of(options->is_prefix ? "REVISION\tTIME\tAGE\tEVENT\t!USER\tKEYS"
+                                        : "REVISION\tTIME\tAGE\tEVENT\t!USER\tVALUE");
     }
     struct error error = {};
-    if (remote->since != nullptr && !read_since(remote->since, &walk.since_s, &error)) {
-        log_message("consens history: --since: \"%.64s\" %s", remote->since, error.text);
+    if (options->since != nullptr && !read_since(options->since, &walk.since_s, &error)) {
+        log_message("consens history: --since: \"%.64s\" %s", options->since, error.text);
         return CLI_USAGE;
     }
     int code = cluster_query_open(remote, &walk.query);
     code = code == CLI_OK ? walk_choose_node(&walk, remote) : code;
     if (code == CLI_OK) {
-        code =
-            remote->is_prefix ? history_print_prefix(&walk) : print_changes(&walk, limit);
+        code = options->is_prefix ? history_print_prefix(&walk)
+                                  : print_changes(&walk, limit);
     }
     walk_close(&walk);
     return code;

@@ -57,7 +57,7 @@ uint64_t walk_find_time(struct history_walk *walk, uint64_t revision)
 
 static uint32_t probe_operation(const struct history_walk *walk)
 {
-    return walk->remote->is_prefix ? OP_LIST : OP_HEAD;
+    return history_options_of(walk->remote)->is_prefix ? OP_LIST : OP_HEAD;
 }
 
 /* Each node has a history of its own, so the client then keeps to the nodes that it knows. */
@@ -187,7 +187,7 @@ static int replay(struct window *window)
 {
     const struct history_walk *walk = window->walk;
     consens_request_t *request = walk_request_key(walk, OP_WATCH, 0);
-    if (!walk->remote->is_prefix) {
+    if (!history_options_of(walk->remote)->is_prefix) {
         consens_request_set_exact(request);
     }
     consens_request_set_every(request);
@@ -290,7 +290,8 @@ struct json walk_begin_line(struct history_walk *walk, const struct prefix_write
                         write->time_s != 0 ? terminal_duration(age_s * 1000).text : "-");
         }
         text_append(&walk->table.rows, write->event);
-        if (walk->table.heading != nullptr || walk->remote->shows_users) {
+        if (walk->table.heading != nullptr ||
+            history_options_of(walk->remote)->shows_users) {
             text_append(&walk->table.rows, "\t");
             items_put_user(&walk->table.rows, view_of_text(write->user));
         }

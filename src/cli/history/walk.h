@@ -15,6 +15,18 @@
 
 enum { KEYS_SHOWN = 3 }; // of one write
 
+struct history_options {
+    bool is_prefix;
+    bool shows_users;
+    const char *since;
+};
+
+static inline const struct history_options *
+history_options_of(const struct remote *remote)
+{
+    return remote->own;
+}
+
 struct prefix_write { // the changes of one revision within the prefix
     uint64_t revision;
     uint64_t time_s; // 0: unknown

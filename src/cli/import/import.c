@@ -16,7 +16,6 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/import/import_check.h"
-#include "cli/import/import_etcd.h"
 #include "cli/remote/fencing.h"
 #include "client/request.h"
 
@@ -36,19 +35,18 @@ enum {
 const struct cli_option cli_import_options[] = {
     {"if-absent", nullptr, CLI_FIELD(struct remote, flags[OPTION_IF_ABSENT]),
      .help = "leave existing keys as they are"},
-    {"keep-leases", nullptr, CLI_FIELD(struct remote, keeps_leases),
+    {"keep-leases", nullptr, REMOTE_OWN(struct import_options, keeps_leases),
      .help = "attach keys to their leases of etcd's API, and skip\n"
              "those whose lease has ended"},
-    {"drop", "FIELD", CLI_FIELD(struct remote, import.dropped),
+    {"drop", "FIELD", REMOTE_OWN(struct import_options, dropped),
      .help = "store keys without this field, such as lease or\n"
              "flags; may be repeated"},
-    {"allow-partial", nullptr, CLI_FIELD(struct remote, import.allows_partial),
+    {"allow-partial", nullptr, REMOTE_OWN(struct import_options, allows_partial),
      .help = "accept an export that lacks some of its keys"},
     {"allow-empty", nullptr, CLI_FIELD(struct remote, allows_empty),
      .help = "accept empty input"},
-    {"empty-values", nullptr, CLI_FIELD(struct remote, import.has_empty_values),
+    {"empty-values", nullptr, REMOTE_OWN(struct import_options, has_empty_values),
      .help = "accept an export of etcd without any value"},
-    ETCD_URL_OPTIONS,
     {},
 };
 
@@ -62,8 +60,7 @@ struct batch { // at most one put per key
 
 struct import {
     const struct remote *remote;
-    consens_client_t *client; // NULL: it uses `etcd`
-    struct import_etcd etcd;
+    consens_client_t *client;
     struct input input;
     struct import_check check;
     struct batch batches[2]; // one is filled while the other is in flight
@@ -284,43 +281,6 @@ static int finish(struct import *import)
 }
 
 /*
- * Writes a batch through etcd's API, for nodes without a native port. Keys of expired leases are
- * skipped, because they would fail the batch. Returns the exit code.
- */
-static int write_to_etcd(struct import *import, struct batch *batch)
-{
-    consens_request_t *puts[PUTS_MAX];
-    uint32_t count = 0;
-    uint32_t written = 0;
-    int code = CLI_OK;
-    for (uint32_t i = 0; i < batch->count && code == CLI_OK; i++) {
-        const struct operation *put = &batch->puts[i]->base.command.op;
-        bool is_live = true;
-        if (put->lease != 0) {
-            code = import_etcd_find_lease(&import->etcd, put->lease, &is_live);
-        }
-        if (is_live) {
-            puts[count++] = batch->puts[i];
-        } else {
-            skip(import, batch, i, false);
-        }
-    }
-    if (code == CLI_OK && count > 0) {
-        code = import_etcd_write(&import->etcd, puts, count, &written);
-        import->is_unknown = code != CLI_OK && code != CLI_DENIED;
-    }
-    if (code != CLI_OK) {
-        import->is_rejected = true;
-        fail(import, "failed", "line %llu of %s: a request to the client URL has failed",
-             (unsigned long long)batch->lines[0], import->input.name);
-    }
-    import->keys += written;
-    import->kept += code == CLI_OK ? count - written : 0;
-    clear(batch);
-    return code;
-}
-
-/*
  * Waits for the batch in flight, then sends the current one. The nodes are idle in between, so all
  * other work comes before or after. Returns the exit code.
  */
@@ -329,9 +289,6 @@ static int flush(struct import *import)
     struct batch *batch = &import->batches[import->reading];
     if (batch->count == 0) {
         return finish(import);
-    }
-    if (import->client == nullptr) {
-        return write_to_etcd(import, batch);
     }
     consens_request_t *txn = make_txn(import, batch);
     int code = finish(import);
@@ -460,7 +417,8 @@ static int run(struct import *import)
              word, plural_of(import->skipped, "key").text,
              import->skipped == 1 ? "was" : "were",
              import->has_met_lock ? "a lock is held, or " : "",
-             import->remote->keeps_leases ? "the lease has ended, or " : "");
+             import_options_of(import->remote)->keeps_leases ? "the lease has ended, or "
+                                                             : "");
         return CLI_CONFLICT;
     }
     return code;
@@ -525,24 +483,6 @@ static void print_summary(const struct import *import)
     }
 }
 
-/*
- * Connects to a client URL of etcd's API, or else to the native port. A request to a client URL may
- * be repeated, which only --if-absent makes safe. ETCDCTL_ENDPOINTS does not count: in a move from
- * etcd it names the source.
- */
-static int open_cluster(struct import *import)
-{
-    const struct remote *remote = import->remote;
-    char text[ENVIRONMENT_TEXT_BYTES];
-    bool may_be_etcd = remote->flags[OPTION_IF_ABSENT] &&
-                       remote->values[OPTION_FENCE] == nullptr &&
-                       (remote->target.endpoints != nullptr ||
-                        environment_read("CONSENS_ENDPOINTS", text) != nullptr);
-    int code = may_be_etcd ? etcd_url_open(remote, &import->etcd.url) : CLI_CONTINUE;
-    import->etcd.leases = code == CLI_OK ? json_object() : nullptr;
-    return code == CLI_CONTINUE ? remote_connect(remote, &import->client) : code;
-}
-
 int cli_run_import(struct remote *remote)
 {
     static struct import import; // too large for the stack
@@ -554,17 +494,15 @@ int cli_run_import(struct remote *remote)
     import_check_init(&import.check, remote, &import.input);
     int code = CLI_USAGE;
     if (input_open(&import.input, remote)) {
-        code = open_cluster(&import);
+        code = remote_connect(remote, &import.client);
     }
     if (code == CLI_OK) {
-        import.check.is_for_etcd = import.client == nullptr;
         catch_interrupts();
         code = run(&import);
         print_summary(&import);
         code = console_flush(code);
     }
     consens_client_destroy(&import.client);
-    json_decref(import.etcd.leases);
     input_close(&import.input);
     import_check_fini(&import.check);
     clear(&import.batches[0]);

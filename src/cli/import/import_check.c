@@ -14,8 +14,9 @@ void import_check_init(struct import_check *check,
 {
     *check = (struct import_check){.remote = remote,
                                    .file.input = input,
-                                   .fields.keeps_leases = remote->keeps_leases,
-                                   .fields.dropped = &remote->import.dropped,
+                                   .fields.keeps_leases =
+                                       import_options_of(remote)->keeps_leases,
+                                   .fields.dropped = &import_options_of(remote)->dropped,
                                    .error_code = "malformed"};
 }
 
@@ -37,16 +38,10 @@ consens_request_t *import_check_put_of(const struct import_key *key)
 }
 
 /* Applies the limits that hold for every cluster. */
-static bool check_put(const struct import_check *check,
-                      const struct import_key *key,
-                      struct error *out_error)
+static bool check_put(const struct import_key *key, struct error *out_error)
 {
     consens_request_t *put = import_check_put_of(key);
     const char *reason = put->reason;
-    if (reason == nullptr && check->is_for_etcd &&
-        (key->ttl_ms > 0 || key->owner.bytes > 0)) {
-        reason = "a key with a TTL or an owner needs a native port";
-    }
     const bool is_valid =
         reason == nullptr ||
         error_set(out_error, "\"%s\": %s", console_show_key(key->key).text, reason);
@@ -58,7 +53,7 @@ static bool check_put(const struct import_check *check,
 static bool end_array(struct import_check *check, struct error *out_error)
 {
     if (check->etcd_line != 0 && !check->has_value &&
-        !check->remote->import.has_empty_values) {
+        !import_options_of(check->remote)->has_empty_values) {
         check->file.line = check->etcd_line;
         check->file.on_line = 0;
         return error_set(out_error, "no key of this export has a value, as after etcdctl "
@@ -82,13 +77,13 @@ read_key(struct import_check *check, struct import_key *out_key, struct error *o
     if (out_key->is_from_etcd && check->etcd_line == 0) {
         check->etcd_line = out_key->line;
     }
-    return check_put(check, out_key, out_error);
+    return check_put(out_key, out_error);
 }
 
 static bool check_end(struct import_check *check, struct error *out_error)
 {
     const struct import_file *file = &check->file;
-    const bool allows_partial = check->remote->import.allows_partial;
+    const bool allows_partial = import_options_of(check->remote)->allows_partial;
     if (file->is_partial && !allows_partial) {
         return error_set(out_error,
                          "etcd's export lacks keys. Export again without --limit or "

@@ -10,9 +10,20 @@
 
 #include "cli/import/import_spool.h"
 
+struct import_options {
+    struct cli_list dropped; // names of fields
+    bool keeps_leases;
+    bool allows_partial;
+    bool has_empty_values;
+};
+
+static inline const struct import_options *import_options_of(const struct remote *remote)
+{
+    return remote->own;
+}
+
 struct import_check {
     const struct remote *remote;
-    bool is_for_etcd; // set by the caller: etcd's API has no TTLs or owners
     struct import_file file;
     struct import_fields fields;
     struct import_spool keys;

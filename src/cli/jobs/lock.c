@@ -227,13 +227,19 @@ static int run(struct lock *lock, const struct lock_period *period, uint64_t end
 
 /* ---- arguments --------------------------------------------------------------------- */
 
+struct lock_options {
+    const char *period; // --every
+    const char *holders;
+    const char *value;
+};
+
 const struct cli_option cli_lock_options[] = {
-    {"every", "TIME", CLI_FIELD(struct remote, lock.period),
+    {"every", "TIME", REMOTE_OWN(struct lock_options, period),
      "succeed once per period, such as 1h: exit with 0 if\n"
      "COMMAND has already done so on any machine"},
-    {"holders", "N", CLI_FIELD(struct remote, lock.holders),
+    {"holders", "N", REMOTE_OWN(struct lock_options, holders),
      "let up to N commands run at once, at most 1000"},
-    {"value", "TEXT", CLI_FIELD(struct remote, lock.value),
+    {"value", "TEXT", REMOTE_OWN(struct lock_options, value),
      "publish TEXT, such as the leader's address, in NAME\n"
      "or, with --holders, in a key below NAME.holders/"},
     {"ttl", "TIME", CLI_FIELD(struct remote, values[OPTION_TTL]),
@@ -273,7 +279,7 @@ int cli_run_lock(struct remote *remote)
                                    .max = LIMIT_TTL_MS};
     const struct value_rule wait = {VALUE_DURATION, .max = LIMIT_TTL_MS};
     const struct value_rule holders = {VALUE_COUNT, .min = 1, .max = HOLDERS_MAX};
-    const struct lock_options *options = &remote->lock;
+    const struct lock_options *options = remote->own;
     struct lock lock = {.remote = remote, .ttl_ms = DEFAULT_TTL_MS};
     struct lock_period period;
     uint64_t wait_ms = INT64_MAX; // no limit

@@ -26,7 +26,9 @@ static struct {
     const char *typed;   // the start of the key
     size_t option_bytes; // before that in its word, as in --after=KEY
     bool follows_dashes; // "--", so that a key may begin with a dash
-    int key_argument;    // see struct cli_command
+    // See struct cli_command:
+    int key_argument;
+    const struct cli_option *options;
 } completion;
 
 static bool is_mark(const char *text)
@@ -42,10 +44,16 @@ static bool has_mark(const struct cli_list *list)
 
 static bool is_key_option(const struct remote *remote)
 {
-    return is_mark(remote->values[OPTION_AFTER]) || is_mark(remote->values[OPTION_END]) ||
-           is_mark(remote->values[OPTION_OWNER]) ||
-           is_mark(remote->values[OPTION_OWNED_BY]) || has_mark(&remote->rights.read) ||
-           has_mark(&remote->rights.write) || is_mark(remote->apply.source);
+    bool is_key =
+        is_mark(remote->values[OPTION_AFTER]) || is_mark(remote->values[OPTION_END]) ||
+        is_mark(remote->values[OPTION_OWNER]) || is_mark(remote->values[OPTION_OWNED_BY]);
+    for (const struct cli_option *row = completion.options; cli_is_row(row); row++) {
+        const void *field = (const char *)remote + row->offset;
+        is_key = is_key || (row->is_key && (row->kind == CLI_LIST
+                                                ? has_mark(field)
+                                                : is_mark(*(const char *const *)field)));
+    }
+    return is_key;
 }
 
 /* False for a key with control characters, one that the command would take for an option, and one
@@ -197,6 +205,7 @@ static int complete_line(const struct shell_line *line,
     argv[line->current] = marked;
     completion.typed = word + completion.option_bytes;
     completion.key_argument = command->key_argument;
+    completion.options = command->options;
     struct cli_command stand_in = *command;
     stand_in.takes = remote_takes_of(command);
     stand_in.operation = 0; // arguments may still be missing

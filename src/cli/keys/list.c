@@ -30,12 +30,23 @@
 #include <string.h>
 #include <unistd.h>
 
+struct list_options {
+    bool is_long;
+    bool shows_sizes;
+    bool ends_with_zero;
+};
+
+static const struct list_options *options_of(const struct remote *remote)
+{
+    return remote->own;
+}
+
 const struct cli_option cli_list_options[] = {
-    {"long", nullptr, CLI_FIELD(struct remote, shows_all), .letter = 'l',
+    {"long", nullptr, REMOTE_OWN(struct list_options, is_long), .letter = 'l',
      .help = "print each key with its TTL, revision and value"},
-    {"null", nullptr, CLI_FIELD(struct remote, ends_with_zero), .letter = '0',
+    {"null", nullptr, REMOTE_OWN(struct list_options, ends_with_zero), .letter = '0',
      .help = "end each key with a zero byte, for xargs -0"},
-    {"sizes", nullptr, CLI_FIELD(struct remote, shows_sizes),
+    {"sizes", nullptr, REMOTE_OWN(struct list_options, shows_sizes),
      .help = "print the bytes and the number of keys of each group.\n"
              "The default delimiter is /"},
     {"from", "BACKUP", CLI_FIELD(struct remote, backup),
@@ -75,7 +86,7 @@ struct list_output {
 static void put_name(struct list_output *listing, struct cs_view name)
 {
     struct cs_buffer *out = &listing->spool.tail;
-    const char end = listing->remote->ends_with_zero ? '\0' : '\n';
+    const char end = options_of(listing->remote)->ends_with_zero ? '\0' : '\n';
     const char *advice = memchr(name.data, 0, name.bytes) != nullptr
                              ? "use --json or -l"
                              : "add -0 for xargs -0, or use --json";
@@ -203,7 +214,7 @@ static void put_item(struct list_output *listing, const struct response_item *it
         write_out(listing); // without room for the spool, the output goes on in parts
     }
     listing->keys++;
-    if (listing->remote->shows_sizes) {
+    if (options_of(listing->remote)->shows_sizes) {
         add_to_group(listing, item);
     } else if (listing->is_long) {
         put_long(listing, item);
@@ -351,7 +362,7 @@ static bool check_long(const struct remote *remote)
 {
     const char *other = remote->is_json                    ? "json"
                         : remote->flags[OPTION_COUNT_KEYS] ? "count"
-                        : remote->shows_sizes              ? "sizes"
+                        : options_of(remote)->shows_sizes  ? "sizes"
                         : remote->backup != nullptr        ? "from"
                                                            : nullptr;
     if (other != nullptr) {
@@ -371,7 +382,7 @@ static struct table table_for(const struct remote *remote,
                                             : "KEY\tTTL\tREVISION\t!USER");
     }
     // The last group comes after the last page, and must not shift the columns.
-    return remote->shows_sizes && !remote->is_json
+    return options_of(remote)->shows_sizes && !remote->is_json
                ? table_of(">    SIZE\t>    KEYS\tNAME")
                : (struct table){};
 }
@@ -379,10 +390,12 @@ static struct table table_for(const struct remote *remote,
 int cli_run_list(struct remote *remote)
 {
     const bool is_long =
-        remote->shows_all || (remote->flags[OPTION_USERS] && !remote->is_json);
-    struct key_scan scan = {.wants_leases = is_long || remote->is_json};
-    if (remote->ends_with_zero &&
-        (scan.wants_leases || remote->shows_sizes || remote->flags[OPTION_COUNT_KEYS])) {
+        options_of(remote)->is_long || (remote->flags[OPTION_USERS] && !remote->is_json);
+    struct key_scan scan = {.wants_leases = is_long || remote->is_json,
+                            .is_ungrouped = options_of(remote)->shows_sizes};
+    if (options_of(remote)->ends_with_zero &&
+        (scan.wants_leases || options_of(remote)->shows_sizes ||
+         remote->flags[OPTION_COUNT_KEYS])) {
         log_message("consens ls: -0 excludes -l, --json, --sizes and --count, whose "
                     "output is safe with any key");
         return CLI_USAGE;
@@ -390,14 +403,15 @@ int cli_run_list(struct remote *remote)
     if (!read_page_options(remote, &scan.limit) || (is_long && !check_long(remote))) {
         return CLI_USAGE;
     }
-    if (remote->shows_sizes ? remote->flags[OPTION_COUNT_KEYS] || scan.limit > 0
-                            : remote->backup != nullptr) {
-        log_message("consens ls: %s", remote->shows_sizes
+    if (options_of(remote)->shows_sizes
+            ? remote->flags[OPTION_COUNT_KEYS] || scan.limit > 0
+            : remote->backup != nullptr) {
+        log_message("consens ls: %s", options_of(remote)->shows_sizes
                                           ? "--sizes excludes --count and --limit"
                                           : "--from needs --sizes");
         return CLI_USAGE;
     }
-    scan.is_keys_only = !remote->shows_sizes &&
+    scan.is_keys_only = !options_of(remote)->shows_sizes &&
                         (!(remote->is_json || is_long) || remote->flags[OPTION_KEYS]);
     scan.wants_users = scan.wants_leases;
     if (remote->flags[OPTION_COUNT_KEYS]) {

@@ -133,7 +133,7 @@ void fencing_wait(const char *innermost,
         return;
     }
     if (answer->code == CONSENS_PRECONDITION_FAILED) {
-        answer->detail = request->base.command.condition == CONSENS_ALWAYS
+        answer->detail = request->base.command.condition == COMMAND_ALWAYS
                              ? "a fencing token is stale: one of the nested locks is lost"
                              : "the condition failed, or one of the nested locks is lost";
     }

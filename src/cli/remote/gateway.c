@@ -3,9 +3,9 @@
 
 #include "cli/remote/gateway.h"
 
-#include "base/check.h"
 #include "base/plain_files.h"
 #include "base/text.h"
+#include "cli/remote/etcdctl.h"
 #include "cli/remote/url.h"
 #include "config/environment.h"
 #include "protocol/wire/in_json.h"
@@ -29,17 +29,14 @@ static void put_basic(struct cs_buffer *fields, struct cs_view login)
     text_append(fields, "\r\n");
 }
 
-static void put_password(struct cs_buffer *fields,
-                         const struct client_credential *credential)
+static void read_password(const struct client_credential *credential,
+                          char out[PASSWORD_PREFIX_BYTES_MAX])
 {
-    char login[PASSWORD_PREFIX_BYTES_MAX];
     struct cs_view prefix = view_of(credential->prefix, credential->prefix_bytes);
     struct cs_view password = {};
     const struct cs_view name = password_unpack(password_take_prefix(&prefix), &password);
-    (void)snprintf(login, sizeof login, "%.*s:%.*s", (int)name.bytes, name.data,
-                   (int)password.bytes, password.data);
-    put_basic(fields, view_of_text(login));
-    explicit_bzero(login, sizeof login);
+    (void)snprintf(out, PASSWORD_PREFIX_BYTES_MAX, "%.*s:%.*s", (int)name.bytes,
+                   name.data, (int)password.bytes, password.data);
 }
 
 static void
@@ -53,17 +50,45 @@ put_token(struct cs_buffer *fields, const char *field, const struct credential_k
     text_format(fields, "%s%s\r\n", field, text);
 }
 
+/* The root token cannot be revoked, so it needs a verified server, and yields to etcdctl's options. */
+static bool sends_token(const struct gateway *gateway,
+                        const struct client_credential *credential,
+                        const struct etcdctl_options *etcdctl)
+{
+    const struct etcdctl_options *given = etcdctl_find(false);
+    return credential->key_count > 0 &&
+           (!credential->is_root ||
+            (gateway->request.is_https && !etcdctl->trusts_any &&
+             etcdctl->authority == given->authority &&
+             (etcdctl == given ||
+              (etcdctl->certificate == nullptr && etcdctl->login == nullptr))));
+}
+
 static bool put_credentials(struct gateway *gateway,
                             const struct client_credential *credential,
+                            const struct etcdctl_options *etcdctl,
                             struct error *out_error)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
     struct cs_buffer *fields = &gateway->fields;
+    const bool has_token = sends_token(gateway, credential, etcdctl);
     const char *login = gateway->request.is_https
                             ? environment_read(GATEWAY_LOGIN_VARIABLE, text)
                             : nullptr;
-    CHECK(gateway->request.is_https || credential->key_count == 0);
-    if (login != nullptr && credential->prefix_bytes > 0) {
+    if (has_token && !gateway->request.is_https) {
+        return error_set(out_error, "a token is sent only over https://");
+    }
+    if (credential->prefix_bytes > 0) {
+        read_password(credential, gateway->login);
+    } else if (!has_token && etcdctl->login != nullptr) {
+        (void)snprintf(gateway->login, sizeof gateway->login, "%s", etcdctl->login);
+    }
+    const bool has_password = gateway->login[0] != '\0';
+    if (has_password && strchr(gateway->login, ':') == nullptr) {
+        return error_set(out_error, "ETCDCTL_USER has no password; set ETCDCTL_PASSWORD, "
+                                    "or pass --user NAME to be asked for it");
+    }
+    if (login != nullptr && has_password) {
         return error_set(out_error, "a user's password and " GATEWAY_LOGIN_VARIABLE
                                     " cannot be sent together; use a token");
     }
@@ -75,9 +100,9 @@ static bool put_credentials(struct gateway *gateway,
         return error_set(out_error, GATEWAY_LOGIN_VARIABLE
                          " is neither NAME:PASSWORD nor a bearer token");
     }
-    if (credential->prefix_bytes > 0) {
-        put_password(fields, credential);
-    } else if (credential->key_count > 0) {
+    if (has_password) {
+        put_basic(fields, view_of_text(gateway->login));
+    } else if (has_token) {
         put_token(fields,
                   login != nullptr ? "Cookie: consens-token=" : "Authorization: Bearer ",
                   &credential->keys[0]);
@@ -85,17 +110,23 @@ static bool put_credentials(struct gateway *gateway,
     return true;
 }
 
-static SSL_CTX *load_cas(const struct client_credential *credential,
+static SSL_CTX *load_cas(const struct gateway *gateway,
+                         const struct client_credential *credential,
+                         const struct etcdctl_options *etcdctl,
                          struct error *out_error)
 {
-    struct fetch_trust trust = {.has_system = !credential->is_root};
+    struct fetch_trust trust = {
+        .file = etcdctl->authority != nullptr ? etcdctl->authority : credential->ca_file,
+        .has_system = !credential->is_root || !sends_token(gateway, credential, etcdctl),
+        .certificate = etcdctl->certificate,
+        .key = etcdctl->key};
     struct secrets secrets = {};
-    if (credential->ca_file[0] != '\0') {
+    trust.file = trust.file[0] != '\0' ? trust.file : nullptr;
+    if (trust.file != nullptr) {
         struct cs_buffer text = {};
         // A pipe has been read already, and OpenSSL would wait for its writer.
-        (void)files_load(credential->ca_file, O_NONBLOCK, CREDENTIAL_CA_BYTES_MAX, &text);
+        (void)files_load(trust.file, O_NONBLOCK, CREDENTIAL_CA_BYTES_MAX, &text);
         const bool is_empty = text.bytes == 0;
-        trust.file = credential->ca_file;
         trust.has_system &= server_keys_find(view_of_buffer(&text)).count > 0;
         buffer_fini(&text);
         if (is_empty) {
@@ -118,16 +149,23 @@ bool gateway_open(struct gateway *out,
                   const struct client_credential *credential,
                   struct error *out_error)
 {
+    const struct etcdctl_options *etcdctl =
+        etcdctl_find(strstr(address, GATEWAY_ETCD) != nullptr);
     *out = (struct gateway){
-        .request = {.url = endpoint->name, .is_https = url_is_https(endpoint)}};
+        .request = {.url = endpoint->name,
+                    .is_https = url_is_https(endpoint) || text_begins(address, "https"),
+                    .certificate = etcdctl->certificate,
+                    .key = etcdctl->key}};
     if (!address_read("", strstr(address, "//") + 2, &out->request.address, out_error) ||
-        !put_credentials(out, credential, out_error)) {
+        !put_credentials(out, credential, etcdctl, out_error)) {
         return false;
     }
     out->request.fields = view_of_buffer(&out->fields);
-    out->request.trusted =
-        out->request.is_https ? load_cas(credential, out_error) : nullptr;
-    return !out->request.is_https || out->request.trusted != nullptr;
+    if (!out->request.is_https || etcdctl->trusts_any) {
+        return true;
+    }
+    out->request.trusted = load_cas(out, credential, etcdctl, out_error);
+    return out->request.trusted != nullptr;
 }
 
 void gateway_close(struct gateway *gateway)
@@ -137,6 +175,19 @@ void gateway_close(struct gateway *gateway)
         explicit_bzero(gateway->fields.data, gateway->fields.bytes);
     }
     buffer_fini(&gateway->fields);
+    explicit_bzero(gateway->login, sizeof gateway->login);
+}
+
+enum fetch_outcome gateway_fetch(const struct fetch_request *request,
+                                 struct fetch_response *out,
+                                 struct error *out_reason)
+{
+    const enum fetch_outcome outcome = fetch_get(request, out, out_reason);
+    if (out->has_alert) {
+        error_add(out_reason, "; pass a valid --cert and --key (or ETCDCTL_CERT and "
+                              "ETCDCTL_KEY). If it is a proxy, check the host name");
+    }
+    return outcome;
 }
 
 enum cs_status gateway_status_of(const struct fetch_response *response)

@@ -24,6 +24,8 @@
 
 enum { WORDS_BYTES = 128 * 1024 }; // holds all options with the longest paths, escaped
 
+const char HINTS_FLAG[] = "";
+
 // Shell words, each after a space.
 static char program[WORDS_BYTES], connection[WORDS_BYTES];
 
@@ -124,10 +126,10 @@ void hints_note(const struct remote *remote)
     print_file(out, "--token-file", remote->target.token_file);
     print_option(out, "--user",
                  sources.account != nullptr ? sources.account->name : nullptr);
-    print_file(out, "--cacert", remote->tls.authority);
-    print_file(out, "--cert", remote->tls.certificate);
-    print_file(out, "--key", remote->tls.key);
-    (void)fputs(remote->tls.trusts_any ? " --insecure-skip-tls-verify" : "", out);
+    print_file(out, "--cacert", remote->target.tls.authority);
+    print_file(out, "--cert", remote->target.tls.certificate);
+    print_file(out, "--key", remote->target.tls.key);
+    (void)fputs(remote->target.tls.trusts_any ? " --insecure-skip-tls-verify" : "", out);
     (void)fclose(out);
     terminal_wrap_messages(hints_complete);
 }
@@ -190,34 +192,32 @@ void hints_print(const struct remote *remote, struct hint hint)
     (void)fputc('\n', stderr);
 }
 
-static void print_arguments(const struct cli_arguments *arguments)
+void hints_print_command(const struct remote *remote,
+                         const char *const *options,
+                         struct cli_arguments arguments)
 {
-    for (int i = 0; i < arguments->count; i++) {
-        print_word(stderr, arguments->values[i]);
+    bool has_dash = false;
+    for (int i = 0; i < arguments.count; i++) {
+        has_dash = has_dash || arguments.values[i][0] == '-';
     }
-}
-
-void hints_print_apply(const struct remote *remote, uint64_t revision)
-{
-    const struct cli_arguments *arguments = &remote->arguments;
-    const bool has_dash = arguments->values[0][0] == '-' ||
-                          arguments->values[arguments->count - 1][0] == '-';
-    (void)fprintf(stderr, "  %s apply", hints_program(stderr));
-    const struct cli_arguments none = {};
-    print_arguments(has_dash ? &none : arguments);
-    print_option(stderr, "--from", remote->apply.source);
-    print_option(stderr, "--revision", remote->values[OPTION_REVISION]);
-    (void)fprintf(stderr, "%s%s%s%s --if-revision %llu",
-                  remote->flags[OPTION_PARTIAL] ? " --partial" : "",
-                  remote->flags[OPTION_ALL] ? " --all" : "",
-                  remote->delivery.skips_invalid ? " --skip-invalid" : "",
-                  remote->apply.may_split ? " --split" : "",
-                  (unsigned long long)revision);
+    (void)fprintf(stderr, "  %s %s", hints_program(stderr), remote->command);
+    for (int i = 0; i < arguments.count && !has_dash; i++) {
+        print_word(stderr, arguments.values[i]);
+    }
+    for (; options[0] != nullptr; options += 2) {
+        if (options[1] == HINTS_FLAG) {
+            print_word(stderr, options[0]);
+        } else {
+            print_option(stderr, options[0], options[1]);
+        }
+    }
     print_option(stderr, "--timeout", remote->values[OPTION_TIMEOUT]);
     print_option(stderr, "--fence", remote->values[OPTION_FENCE]);
     (void)fprintf(stderr, "%s%s --yes%s", connection, remote->is_forced ? " --force" : "",
                   has_dash ? " --" : "");
-    print_arguments(has_dash ? arguments : &(struct cli_arguments){});
+    for (int i = 0; i < arguments.count && has_dash; i++) {
+        print_word(stderr, arguments.values[i]);
+    }
     (void)fputc('\n', stderr);
 }
 

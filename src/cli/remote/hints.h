@@ -50,8 +50,14 @@ struct hint {             // 0 and NULL: the command has no such part
  * gives --end. It adds --partial or --all if the prefix needs that.
  */
 void hints_print(const struct remote *remote, struct hint hint);
-/* Likewise: this `apply` command, confirmed for the preview of that revision. */
-void hints_print_apply(const struct remote *remote, uint64_t revision);
+extern const char HINTS_FLAG[];
+/*
+ * Prints the running command again, with --yes. `options` has pairs of a name and its value, and
+ * ends with NULL. A flag's value is HINTS_FLAG; an option whose value is NULL is left out.
+ */
+void hints_print_command(const struct remote *remote,
+                         const char *const *options,
+                         struct cli_arguments arguments);
 /* For a time that the history has lost: a sentence, and `rollback --from DIRECTORY --at TIME`. */
 void hints_explain_backups(const struct remote *remote, uint64_t time_s);
 /* Prints `purpose` and the command that undoes all of hint.undone, if the history has that. */

@@ -24,7 +24,7 @@ static consens_request_t *request_list(const struct remote *remote,
     if (scan->wants_leases) {
         request_set_option(request, OPTION_LEASES, (struct option_value){});
     }
-    if (remote->values[OPTION_DELIMITER] != nullptr && !remote->shows_sizes) {
+    if (remote->values[OPTION_DELIMITER] != nullptr && !scan->is_ungrouped) {
         consens_request_set_delimiter(request, remote->values[OPTION_DELIMITER][0]);
     }
     if (after != nullptr && after[0] != '\0') {

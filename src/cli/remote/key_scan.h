@@ -17,6 +17,7 @@ struct key_scan {
     bool is_keys_only;
     bool wants_leases; // in the items
     bool wants_users;  // likewise
+    bool is_ungrouped; // the visitor applies --delimiter itself
     uint64_t limit;    // total number of keys; 0: no limit
     key_scan_visitor *visit;
     void *context;

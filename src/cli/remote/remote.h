@@ -17,75 +17,9 @@
 #include <consens/client.h>
 #include <jansson.h>
 
-struct token_rights { // the options of `token add` and `token set`
-    struct cli_list read;
-    struct cli_list write;
-    bool is_monitor;
-    bool is_admin;
-    bool is_https_only;
-    const char *from; // the file of a declared token
-    bool replaces;
-    bool may_delegate;
-    bool ends_delegate;
-    const char *ttl;
-    const char *quota;
-};
-
-struct keep_options { // of `member keep`
-    bool removes;
-    bool promotes;
-    const char *wait;
-};
-
-struct lock_options {
-    const char *period; // --every
-    const char *holders;
-    const char *value;
-};
-
-struct delivery_options { // of `sync` and `env`
-    const char *wait;
-    bool skips_invalid;
-    bool keeps_credentials;
-    bool is_once;
-    const char *mode;
-    const char *reload_timeout;
-    const char *check;
-    const char *quiet_period;
-    bool restarts;
-    bool is_upper_case;
-    struct cli_list allowed;
-    const char *kill_timeout;
-    const char *splay;
-};
-
-struct rollback_options { // also of `undo` and `apply`
-    bool is_confirmed;
-    bool shows_values;
-};
-
-struct apply_options {
-    const char *source; // --from
-    bool reports_drift;
-    bool may_split;
-};
-
-struct import_options {      // each accepts one kind of loss
-    struct cli_list dropped; // names of fields
-    bool allows_partial;
-    bool has_empty_values;
-};
-
-struct tls_options { // for a client URL of etcd's API (etcd_url.h)
-    const char *authority;
-    const char *certificate;
-    const char *key;
-    bool trusts_any;
-};
-
 struct remote {
     const char *command; // argv[0]
-    uint32_t operation;  // enum op; 0: the command has none
+    enum op operation;   // 0: the command has none
     struct target_options target;
     const char *text;  // --text: the value
     const char *file;  // --file: holds the value
@@ -100,29 +34,31 @@ struct remote {
     char fence_variable[ENVIRONMENT_TEXT_BYTES];
     char at_revision[24];      // to which --at was resolved (at.h)
     struct endpoint preferred; // the node that did so; without a name: any
-    struct token_rights rights;
-    struct keep_options keep;
-    struct lock_options lock;
-    struct delivery_options delivery;
-    struct rollback_options rollback;
-    struct apply_options apply;
-    struct import_options import;
-    struct tls_options tls;
-    const char *duration; // brake --for
-    const char *node;     // status --node
-    bool shows_all;       // status --all, ls -l
-    bool shows_sizes;     // ls --sizes
-    bool ends_with_zero;  // ls -0
-    bool is_prefix;       // history --prefix
-    bool shows_users;     // history --users
-    const char *since;    // history --since
-    bool keeps_leases;    // import --keep-leases
-    const char *backup;   // --from
+    const char *backup;        // --from BACKUP (from.h)
+    const void *own;           // the command's own options; see REMOTE_OWN()
     struct cli_arguments arguments;
     const char *negative; // an amount such as -5, which is not among the arguments
     // The arguments after "--" of a command that takes a job, or NULL.
     char *const *child_argv;
 };
+
+struct remote_fields { // that the options of a client command fill
+    struct remote remote;
+    alignas(max_align_t) char own[1024];
+};
+
+/*
+ * As CLI_FIELD(), for a struct that only its command knows. remote.own points to it, and an option
+ * that is not given leaves its field zero.
+ */
+#define REMOTE_OWN(type, field)                                                          \
+    CLI_FIELD_AT(offsetof(struct remote_fields, own) +                                   \
+                     0 * sizeof(struct {                                                 \
+                         static_assert(sizeof(type) <=                                   \
+                                       sizeof((struct remote_fields){}.own));            \
+                         char unused;                                                    \
+                     }),                                                                 \
+                 type, field)
 
 /* enum op_takes, which selects the command's options. */
 uint32_t remote_takes_of(const struct cli_command *command);

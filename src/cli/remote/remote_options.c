@@ -52,6 +52,15 @@ static const struct row ROWS[] = {
     OWN_VALUE("ca", "FILE", target.ca, TAKES_NOTHING,
               "trust the server keys in this ca.pem instead of the\n"
               "one in the token (or CONSENS_CA)"),
+    OWN_VALUE("cacert", "FILE", target.tls.authority, TAKES_NOTHING,
+              "verify https:// URLs with these CAs (for etcd's\n"
+              "client URLs also ETCDCTL_CACERT)"),
+    OWN_VALUE("cert", "FILE", target.tls.certificate, TAKES_NOTHING,
+              "a client certificate for them (or ETCDCTL_CERT)"),
+    OWN_VALUE("key", "FILE", target.tls.key, TAKES_NOTHING,
+              "that certificate's key (or ETCDCTL_KEY)"),
+    OWN_FLAG("insecure-skip-tls-verify", target.tls.trusts_any, TAKES_NOTHING,
+             "accept any certificate there, as for etcd's auto-tls"),
     OWN_FLAG("json", is_json, TAKES_NOTHING, "print the response or the error as JSON"),
     OWN_FLAG("quiet", is_quiet, TAKES_CONDITION, "print nothing on success"),
     OWN_VALUE("text", "WORD", text, TAKES_VALUE,
@@ -273,8 +282,10 @@ static bool check_combination(const struct remote *remote)
 
 int cli_run_client(const struct cli_command *command, int argc, char **argv)
 {
-    struct remote given = {.command = argv[0], .operation = command->operation};
-    struct remote *remote = &given;
+    struct remote_fields given = {.remote = {.command = argv[0],
+                                             .operation = command->operation,
+                                             .own = given.own}};
+    struct remote *remote = &given.remote;
     uint32_t takes = remote_takes_of(command);
     struct cli_option options[OPTIONS_MAX + 1] = {};
     size_t count = remote_list_options(command, options);
@@ -287,7 +298,7 @@ int cli_run_client(const struct cli_command *command, int argc, char **argv)
     const char *advice = !command->takes_job             ? dash_advice_of(takes)
                          : remote->child_argv == nullptr ? "put the command after --"
                                                          : nullptr;
-    int code = cli_parse(argc, argv, options, remote, advice, &remote->arguments);
+    int code = cli_parse(argc, argv, options, &given, advice, &remote->arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }

@@ -80,8 +80,14 @@ void target_export(const struct target_options *options)
         set_variable("CONSENS_PASSWORD", options->account.password);
         set_variable("CONSENS_TOKEN", nullptr);
     }
-    if (options->ca != nullptr) {
-        set_variable("CONSENS_CA", options->ca);
+    const char *const files[][2] = {{"CONSENS_CA", options->ca},
+                                    {"ETCDCTL_CACERT", options->tls.authority},
+                                    {"ETCDCTL_CERT", options->tls.certificate},
+                                    {"ETCDCTL_KEY", options->tls.key}};
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        if (files[i][1] != nullptr) {
+            set_variable(files[i][0], files[i][1]);
+        }
     }
 }
 
@@ -288,7 +294,10 @@ static bool are_all_https(const struct endpoints *endpoints)
     return are_all;
 }
 
-/* CURVE or TLS encrypts the password. Only http:// or tcp:// without a CA waives that (U12). */
+/*
+ * CURVE or TLS encrypts the password. Only http:// or tcp:// without a CA waives that (U12), and as
+ * in etcdctl a client URL of etcd's API without a scheme, which only its lookup can tell.
+ */
 static bool use_account(const struct sources *sources,
                         const struct settings *settings,
                         struct target *target,
@@ -297,14 +306,12 @@ static bool use_account(const struct sources *sources,
     bool has_secret = settings_security(settings) == SETTINGS_SECURE;
     bool expects_encryption = sources->ca != nullptr;
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
-        const struct endpoint *endpoint = &target->endpoints.items[i];
-        expects_encryption |= url_is_https(endpoint) || url_lacks_scheme(endpoint);
+        struct endpoint *endpoint = &target->endpoints.items[i];
+        endpoint->has_password = true;
+        expects_encryption |= url_is_https(endpoint);
     }
     if (expects_encryption && !has_secret && !are_all_https(&target->endpoints)) {
-        return error_set(out_error,
-                         "commands would send the password unencrypted. Write https:// "
-                         "for each endpoint, or add --secret or CONSENS_SECRET, or write "
-                         "http:// to allow that");
+        return error_set(out_error, URL_PLAIN_PASSWORD);
     }
     return (!has_secret || act_as_root(settings, &target->credential, out_error)) &&
            credential_add_password(sources->account->name, sources->account->password,
@@ -349,7 +356,7 @@ static bool find_credential(const struct sources *sources,
                      "without encryption");
 }
 
-/* Lets the URLs carry requests, except for a token over plain HTTP. */
+/* Lets the URLs carry requests. */
 static void allow_tunnels(const char *ca_file, struct target *target)
 {
     struct client_credential *credential = &target->credential;
@@ -360,7 +367,7 @@ static void allow_tunnels(const char *ca_file, struct target *target)
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
         struct endpoint *endpoint = &target->endpoints.items[i];
         endpoint->has_credential = has_keys;
-        if (endpoint->locate != nullptr && (url_is_https(endpoint) || !has_keys)) {
+        if (endpoint->locate != nullptr) {
             endpoint->transport = &tunnel_transport;
             endpoint->needs_transport =
                 url_is_https(endpoint) && (!has_keys || gateway_has_login());
@@ -467,6 +474,10 @@ find(const struct target_options *options, struct target *target, struct error *
                                                             out_error))) {
         return CLI_USAGE;
     }
+    for (uint32_t i = 0; i < target->endpoints.count; i++) {
+        target->endpoints.items[i].prefers_tls =
+            sources.ca != nullptr || etcdctl_has_tls(&options->tls);
+    }
     if (!find_credential(&sources, &settings, target, out_error)) {
         return CLI_DENIED;
     }
@@ -478,7 +489,6 @@ find(const struct target_options *options, struct target *target, struct error *
     return CLI_OK;
 }
 
-/* Prints no error, because the caller is still choosing between the native port and etcd's API. */
 bool target_is_usable(const struct target_options *options)
 {
     struct target target = {};
@@ -590,6 +600,7 @@ int target_read_credential(const char *command, struct target_options *options)
 {
     struct token token;
     struct error error = {};
+    etcdctl_read(&options->tls);
     if (options->token_file == nullptr || options->user != nullptr) {
         return read_account(command, options);
     }

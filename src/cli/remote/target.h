@@ -18,6 +18,7 @@
 #define CONSENS_CLI_REMOTE_TARGET_H
 
 #include "cli/remote/account.h"
+#include "cli/remote/etcdctl.h"
 #include "client/credential.h"
 #include "client/endpoints.h"
 #include "net/crypto/secret.h"
@@ -31,8 +32,9 @@ struct target_options {
     char token[TOKEN_TEXT_BYTES]; // its contents; see target_read_credential()
     const char *user;             // --user
     struct account_text account;  // from that or its variables; likewise
-    bool may_need_user;           // no node has said whether CONSENS_USER counts
-    bool needs_credential;        // the command is useless without one
+    struct etcdctl_options tls;
+    bool may_need_user;    // no node has said whether CONSENS_USER counts
+    bool needs_credential; // the command is useless without one
 };
 
 struct target {
@@ -49,7 +51,7 @@ void target_export(const struct target_options *options);
 /* True if the options may select another cluster than the variables. */
 bool target_overrides_cluster(const struct target_options *options);
 
-/* True if target_find() would find endpoints and a credential for them. */
+/* True if target_find() would find endpoints and a credential for them. It prints nothing. */
 bool target_is_usable(const struct target_options *options);
 int target_find(const char *command,
                 const struct target_options *options,

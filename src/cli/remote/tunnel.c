@@ -179,7 +179,7 @@ post(struct carrier *carrier, struct fetch_response *out, struct error *out_reas
     request.sink = &sink;
     request.kept = &carrier->connection;
     carrier->is_garbled = false;
-    const enum fetch_outcome outcome = fetch_get(&request, out, out_reason);
+    const enum fetch_outcome outcome = gateway_fetch(&request, out, out_reason);
     buffer_fini(&carrier->input);
     return outcome;
 }

@@ -1,30 +1,30 @@
 #include "cli/remote/url.h"
 
-#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "base/level.h"
 #include "base/text.h"
+#include "cli/remote/etcdctl.h"
 #include "cli/remote/gateway.h"
 #include "config/members.h"
 #include "protocol/wire/in_json.h"
 
 #include <stdarg.h>
-#include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 enum {
     ADVICE_BYTES = ADDRESS_TEXT_BYTES + 16,
     COMPARE_MS = 100,          // for a name's further addresses, once one has responded
-    PROBE_VALID_MS = 500,      // after that, a client asks the URL itself
     GRPC_INVALID_ARGUMENT = 3, // the etcd port's errors have gRPC's codes
     GRPC_NOT_FOUND = 5,
 };
 
-#define HTTP  "http://"
-#define HTTPS "https://"
+#define HTTP       "http://"
+#define HTTPS      "https://"
+#define ETCD_HTTP  "http" GATEWAY_ETCD "://"
+#define ETCD_HTTPS "https" GATEWAY_ETCD "://"
 
 static bool has_scheme(const struct endpoint *endpoint, const char *scheme)
 {
@@ -38,7 +38,7 @@ bool url_lacks_scheme(const struct endpoint *endpoint)
 
 bool url_is_https(const struct endpoint *endpoint)
 {
-    return url_lacks_scheme(endpoint) ? endpoint->has_credential
+    return url_lacks_scheme(endpoint) ? endpoint->has_credential || endpoint->prefers_tls
                                       : has_scheme(endpoint, HTTPS);
 }
 
@@ -100,13 +100,18 @@ static bool read_address(const json_t *value, const char *prefix, struct address
     return in_json_is_text(value);
 }
 
+static struct node_tags read_tags(const json_t *body)
+{
+    return (struct node_tags){
+        .process = (uint64_t)json_integer_value(json_object_get(body, "process_tag")),
+        .cluster = (uint64_t)json_integer_value(json_object_get(body, "cluster_tag"))};
+}
+
 /* False: the body is not that of /-/live. */
 static bool read_listeners(const json_t *body, struct listeners *out)
 {
     const json_t *url = json_object_get(body, "http_advertise");
-    out->tags = (struct node_tags){
-        .process = (uint64_t)json_integer_value(json_object_get(body, "process_tag")),
-        .cluster = (uint64_t)json_integer_value(json_object_get(body, "cluster_tag"))};
+    out->tags = read_tags(body);
     if (out->tags.process != 0) { // an advertised port is never used unconfirmed
         (void)read_address(json_object_get(body, "client_advertise"), "tcp://",
                            &out->client_advertised);
@@ -137,14 +142,12 @@ static void add_port(struct address address, uint32_t port, struct host *host)
     host->count += host->count == 0 || strcmp(text, host->addresses[0]) != 0 ? 1 : 0;
 }
 
-static void add_tunnel(const struct endpoint *endpoint,
-                       const struct address *address,
-                       struct host *host)
+static void
+add_tunnel(const char *scheme, const struct address *address, struct host *host)
 {
     host->error[0] = '\0';
     host->is_down = false;
-    address_format(url_is_https(endpoint) ? HTTPS : HTTP, address,
-                   host->addresses[host->count++], HOST_ADDRESS_BYTES);
+    address_format(scheme, address, host->addresses[host->count++], HOST_ADDRESS_BYTES);
 }
 
 bool url_is_same_host(const struct address *left, const struct address *right)
@@ -213,8 +216,8 @@ static void choose_port(const struct endpoint *endpoint,
                                      ? &node->client_secure
                                      : &node->client;
     if (port->port == 0) {
-        refuse(host, "the node was started as etcd, and has no client port; restart it "
-                     "with CONSENS_CLIENT=tcp://HOST:PORT");
+        refuse(host, "the node was started as etcd, and has no client port; pass its URL "
+                     "with https://, or without a token");
         return;
     }
     if (port == &node->client && node->client_advertised.port != 0) {
@@ -242,6 +245,20 @@ static void choose_port(const struct endpoint *endpoint,
     add_port(*reached, port->port, host);
 }
 
+/* A token must not travel in plain text. */
+static bool maybe_add_tunnel(const struct endpoint *endpoint,
+                             const struct address *reached,
+                             struct host *host)
+{
+    const bool is_https = url_is_https(endpoint);
+    const bool may_add =
+        endpoint->transport != nullptr && (is_https || !endpoint->has_credential);
+    if (may_add) {
+        add_tunnel(is_https ? HTTPS : HTTP, reached, host);
+    }
+    return may_add;
+}
+
 static void take_listeners(const struct endpoint *endpoint,
                            const struct address *reached,
                            const struct listeners *node,
@@ -251,8 +268,30 @@ static void take_listeners(const struct endpoint *endpoint,
     if (!endpoint->needs_transport) {
         choose_port(endpoint, reached, node, host);
     }
-    if (endpoint->transport != nullptr) {
-        add_tunnel(endpoint, reached, host);
+    (void)maybe_add_tunnel(endpoint, reached, host);
+}
+
+static bool is_etcd_port(const struct fetch_response *live)
+{
+    return live->status == 404 &&
+           json_integer_value(json_object_get(live->body, "code")) == GRPC_NOT_FOUND;
+}
+
+/* The node's client port may take other credentials than this URL, so only the tunnel is used. */
+static void take_etcd_port(const struct endpoint *endpoint,
+                           const struct address *reached,
+                           const struct fetch_response *live,
+                           bool is_https,
+                           struct host *host)
+{
+    host->tags = read_tags(live->body);
+    if (host->tags.process == 0 && !endpoint->takes_older) {
+        refuse(host,
+               "it is a client URL of release " RELEASE_OLDEST_PEER " or earlier, "
+               "where this program only saves backups; upgrade the node, or pass its "
+               "native port");
+    } else {
+        add_tunnel(is_https ? ETCD_HTTPS : ETCD_HTTP, reached, host);
     }
 }
 
@@ -269,14 +308,14 @@ void url_take_response(const struct endpoint *endpoint,
     *out_host = (struct host){};
     if (response->is_zeromq) {
         refuse(out_host, "it is not an HTTP port; if it is a client port, write tcp://");
+    } else if (endpoint->has_password && url_lacks_scheme(endpoint) &&
+               !url_is_https(endpoint)) {
+        refuse(out_host, URL_PLAIN_PASSWORD);
     } else if (read_listeners(response->body, &node)) {
         take_listeners(endpoint, reached, &node, out_host);
-    } else if (gateway_is_barred(response) && endpoint->transport != nullptr) {
-        add_tunnel(endpoint, reached, out_host); // which reports that as a denial
-    } else if (response->status == 404 && json_integer_value(code) == GRPC_NOT_FOUND) {
-        refuse(out_host, "it is the port of etcd's API; pass the node's HTTP port, by "
-                         "default 3000. A node that was started as etcd needs "
-                         "CONSENS_HTTP and CONSENS_CLIENT for that");
+    } else if (gateway_is_barred(response) &&
+               maybe_add_tunnel(endpoint, reached, out_host)) {
+        return; // the tunnel reports that as a denial
     } else if (response->status == 400 && is_malformed && !url_is_https(endpoint)) {
         refuse(out_host, "the node accepts only HTTPS; write https://");
     } else if (json_is_true(json_object_get(response->body, "retryable"))) {
@@ -293,104 +332,98 @@ void url_take_response(const struct endpoint *endpoint,
     }
 }
 
-/* ---- the probe --------------------------------------------------------------------- */
-
-struct probe {
-    char url[ENDPOINT_BYTES];
-    struct address reached;
-    bool is_https;
-    struct listeners node;
-    uint64_t since_ms; // of the whole probe
-    uint64_t ended_ms;
-};
-
-static const struct probe *_Atomic probed; // is set once, and never freed
-
-void url_note_probe(const struct fetch_request *request,
-                    const struct fetch_response *response,
-                    uint64_t since_ms)
-{
-    const struct probe *none = nullptr;
-    struct probe *probe = alloc_zeroed(1, sizeof *probe);
-    *probe = (struct probe){.reached = request->address,
-                            .is_https = request->is_https,
-                            .since_ms = since_ms,
-                            .ended_ms = clock_now_ms()};
-    (void)snprintf(probe->url, sizeof probe->url, "%s", request->url);
-    if (request->certificate != nullptr ||
-        !read_listeners(response->body, &probe->node) ||
-        !atomic_compare_exchange_strong(&probed, &none, probe)) {
-        free(probe);
-    }
-}
-
-static const struct probe *find_recent_probe(void)
-{
-    const struct probe *probe = atomic_load(&probed);
-    return probe != nullptr && clock_now_ms() < probe->ended_ms + PROBE_VALID_MS
-               ? probe
-               : nullptr;
-}
-
-/* False: the URL must be asked. */
-static bool recall_probe(const struct endpoint *endpoint,
-                         const struct address *address,
-                         struct host *host)
-{
-    const struct probe *probe = find_recent_probe();
-    if (probe == nullptr || endpoint->is_located_again ||
-        strcmp(probe->url, endpoint->name) != 0 ||
-        probe->is_https != url_is_https(endpoint) ||
-        !address_has_same_ip(&probe->reached, address)) {
-        return false;
-    }
-    take_listeners(endpoint, address, &probe->node, host);
-    host->located_ms = (uint32_t)(probe->ended_ms - probe->since_ms);
-    return true;
-}
-
 /* ---- the request ------------------------------------------------------------------- */
 
-/* The client's threads block SIGPIPE. */
+/* While a cluster is moving from etcd, its list of endpoints still has members that are etcd. */
+static bool is_from_etcd(struct fetch_request request, const struct fetch_response *live)
+{
+    struct fetch_response response = {};
+    struct error ignored = {};
+    request.path = "/version";
+    const bool has_version = live->status == 404 && live->body == nullptr &&
+                             fetch_get(&request, &response, &ignored) == FETCH_OK &&
+                             json_object_get(response.body, "etcdserver") != nullptr;
+    json_decref(response.body);
+    return has_version;
+}
+
+static void take_failure(const struct endpoint *endpoint,
+                         const struct address *address,
+                         const struct fetch_response *response,
+                         const char *reason,
+                         struct host *host)
+{
+    if (response->lacks_tls) {
+        refuse(host,
+               "%s; a client port needs tcp://, and a node without a secret needs "
+               "http:// and no token",
+               reason);
+    } else if (response
+                   ->has_alert) { // etcdctl's certificate may help; else it is a denial
+        add_tunnel(ETCD_HTTPS, address, host);
+    } else if (url_lacks_port(endpoint)) {
+        refuse(
+            host,
+            "%s (a URL without a port means %u; write the node's port, by default 3000, "
+            "or 2379 for etcd's API)",
+            reason, address->port);
+        host->is_down = true;
+    } else {
+        report_down(host, address, reason);
+    }
+}
+
+/* False: with etcdctl's variables, it is neither down nor a port of etcd's API. */
+static bool ask_with(const struct endpoint *endpoint,
+                     const struct address *address,
+                     uint32_t patience_ms,
+                     bool has_variables,
+                     struct host *out_host)
+{
+    const struct etcdctl_options *etcdctl = etcdctl_find(has_variables);
+    const struct fetch_request request = {.address = *address,
+                                          .url = endpoint->name,
+                                          .path = "/-/live",
+                                          .patience_ms = patience_ms,
+                                          .is_https =
+                                              has_variables || url_is_https(endpoint),
+                                          .certificate = etcdctl->certificate,
+                                          .key = etcdctl->key};
+    struct fetch_response response;
+    struct error reason = {};
+    *out_host = (struct host){};
+    const enum fetch_outcome outcome = fetch_get(&request, &response, &reason);
+    bool is_final = !has_variables || outcome == FETCH_DOWN;
+    if (outcome != FETCH_OK) {
+        take_failure(endpoint, address, &response, reason.text, out_host);
+        out_host->is_down &= outcome == FETCH_DOWN;
+    } else if (is_etcd_port(&response)) {
+        take_etcd_port(endpoint, address, &response, request.is_https, out_host);
+        is_final = true;
+    } else if (is_from_etcd(request, &response)) {
+        refuse(out_host, "it is served by etcd, not by consens; use etcdctl for it");
+        is_final = true;
+    } else {
+        url_take_response(endpoint, address, &response, out_host);
+    }
+    json_decref(response.body);
+    return is_final;
+}
+
+/*
+ * The variables come first, because a node logs each client without a certificate. The client's
+ * threads block SIGPIPE.
+ */
 static void ask(const struct endpoint *endpoint,
                 const struct address *address,
                 uint32_t patience_ms,
                 struct host *out_host)
 {
-    const struct fetch_request request = {.address = *address,
-                                          .url = endpoint->name,
-                                          .path = "/-/live",
-                                          .patience_ms = patience_ms,
-                                          .is_https = url_is_https(endpoint)};
-    struct fetch_response response;
-    struct error reason = {};
-    *out_host = (struct host){};
-    if (recall_probe(endpoint, address, out_host)) {
-        return;
+    const bool has_variables = etcdctl_has_tls(etcdctl_find(true)) &&
+                               (url_lacks_scheme(endpoint) || url_is_https(endpoint));
+    if (!has_variables || !ask_with(endpoint, address, patience_ms, true, out_host)) {
+        (void)ask_with(endpoint, address, patience_ms, false, out_host);
     }
-    if (fetch_get(&request, &response, &reason) == FETCH_OK) {
-        url_take_response(endpoint, address, &response, out_host);
-    } else if (response.lacks_tls) {
-        refuse(out_host,
-               "%s; a client port needs tcp://, and a node without a secret needs "
-               "http:// and no token",
-               reason.text);
-    } else if (response.has_alert) {
-        refuse(out_host,
-               "%s; if it demands a client certificate, pass its client port, "
-               "tcp://HOST:PORT, and --secret or CONSENS_SECRET. "
-               "If it is a proxy, check the host name",
-               reason.text);
-    } else if (url_lacks_port(endpoint)) {
-        refuse(
-            out_host,
-            "%s (a URL without a port means %u; write the node's port, by default 3000)",
-            reason.text, address->port);
-        out_host->is_down = true;
-    } else {
-        report_down(out_host, address, reason.text);
-    }
-    json_decref(response.body);
 }
 
 /*
@@ -439,7 +472,7 @@ static void locate(const struct endpoint *endpoint, struct host *host)
         }
         // The lookup could not pass the proxy, because it verifies no certificate.
         if (endpoint->needs_transport && gateway_has_login()) {
-            add_tunnel(endpoint, &address, host);
+            add_tunnel(HTTPS, &address, host);
             continue;
         }
         ask(endpoint, &address, FETCH_PATIENCE_MS, host);
@@ -481,8 +514,6 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
                   scheme);
         return false;
     }
-    const struct probe *probe = find_recent_probe();
-    endpoint->probed_ms = probe != nullptr ? probe->since_ms : 0;
     endpoint->has_path = path[strspn(path, "/")] != '\0';
     endpoint->locate = locate;
     return true;

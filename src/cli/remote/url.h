@@ -15,15 +15,21 @@
  * The lookup has no credential, and does not verify the certificate: the CURVE handshake or the
  * tunnel authenticates the server before anything else is sent.
  *
- * HOST:PORT is such a URL too: https:// if the client has a token or the secret, or else http://.
+ * A client URL of etcd's API answers /-/live with an error of its own, and is used only as a tunnel.
  *
- * Thread: main only, except url_take_response() and url_note_probe().
+ * HOST:PORT is such a URL too: https:// with a token, the secret or an option for TLS, or else http://.
+ *
+ * Thread: main only, except url_take_response().
  */
 #ifndef CONSENS_CLI_REMOTE_URL_H
 #define CONSENS_CLI_REMOTE_URL_H
 
 #include "client/endpoints.h"
 #include "node/fetch.h"
+
+#define URL_PLAIN_PASSWORD                                                               \
+    "commands would send the password unencrypted. Write https:// for each endpoint, "   \
+    "or add --secret or CONSENS_SECRET, or write http:// to allow that"
 
 /* An endpoint_reader for tcp:// and these URLs. */
 bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason);
@@ -34,17 +40,10 @@ bool url_lacks_port(const struct endpoint *endpoint);
 /* Compares the IP addresses, and the names in any case. It looks nothing up. */
 bool url_is_same_host(const struct address *left, const struct address *right);
 
-/* Sets the addresses of `out_host`, or its error, from the response that came from `reached`. */
+/* Sets the addresses of `out_host`, or its error, from the response of a native port. */
 void url_take_response(const struct endpoint *endpoint,
                        const struct address *reached,
                        const struct fetch_response *response,
                        struct host *out_host);
-/*
- * Keeps a node's response to a probe of /-/live that began at `since_ms` (etcd_url.h), so that the
- * command's client need not ask again. Only the first such response counts.
- */
-void url_note_probe(const struct fetch_request *request,
-                    const struct fetch_response *response,
-                    uint64_t since_ms);
 
 #endif

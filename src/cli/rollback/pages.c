@@ -18,13 +18,6 @@ struct key_range undo_pages_range(const struct undo_pages *pages)
                               view_of_text(pages->remote->values[OPTION_END])};
 }
 
-static void explain_port(const struct remote *remote)
-{
-    log_message("consens %s: this command uses the native client port. A node that was "
-                "started as etcd has one only with CONSENS_CLIENT=tcp://HOST:PORT",
-                remote->command);
-}
-
 int undo_pages_open(struct undo_pages *pages,
                     struct remote *remote,
                     const struct remote *given,
@@ -39,7 +32,7 @@ int undo_pages_open(struct undo_pages *pages,
                               .values[OPTION_TIMEOUT] = given->values[OPTION_TIMEOUT],
                               .flags[OPTION_PARTIAL] = given->flags[OPTION_PARTIAL],
                               .flags[OPTION_ALL] = given->flags[OPTION_ALL],
-                              .rollback = given->rollback,
+                              .own = given->own,
                               .arguments = {1, prefix}};
     pages->remote = remote;
     pages->fence = given->values[OPTION_FENCE];
@@ -50,11 +43,7 @@ int undo_pages_open(struct undo_pages *pages,
         remote_read_number(given, OPTION_AS_OF, rule, &pages->undoing.as_of) &&
         remote_check_prefix(remote, *prefix);
     consens_request_destroy(&txn);
-    const int code = is_valid ? cluster_query_open(remote, &pages->query) : CLI_USAGE;
-    if (is_valid && code != CLI_OK) {
-        explain_port(remote);
-    }
-    return code;
+    return is_valid ? cluster_query_open(remote, &pages->query) : CLI_USAGE;
 }
 
 /* ---- fetching ---- */
@@ -184,9 +173,6 @@ int undo_pages_preview(struct undo_pages *pages, undo_pages_visitor *visit, void
         if (!advance(&cursor)) {
             break;
         }
-    }
-    if (pages->last_code == CONSENS_UNREACHABLE) {
-        explain_port(pages->remote);
     }
     close_cursor(&cursor);
     return code;

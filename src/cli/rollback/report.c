@@ -135,7 +135,7 @@ void rollback_report_totals(const struct rollback_report *report,
                             uint64_t as_of)
 {
     const unsigned long long *counts = report->counts;
-    const bool is_confirmed = report->remote->rollback.is_confirmed;
+    const bool is_confirmed = rollback_options_of(report->remote)->is_confirmed;
     console_clear_progress();
     if (report->remote->is_json) {
         struct cs_buffer line = {};

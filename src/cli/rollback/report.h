@@ -9,11 +9,22 @@
 #include "cli/remote/remote.h"
 #include "protocol/wire/undo.h"
 
+struct rollback_options { // also of `undo`; those of `apply` begin with them
+    bool is_confirmed;
+    bool shows_values;
+};
+
+static inline const struct rollback_options *
+rollback_options_of(const struct remote *remote)
+{
+    return remote->own;
+}
+
 // clang-format off
 #define ROLLBACK_OPTIONS                                                                 \
-    {"yes", nullptr, CLI_FIELD(struct remote, rollback.is_confirmed),                    \
+    {"yes", nullptr, REMOTE_OWN(struct rollback_options, is_confirmed),                \
      .help = "write the changes instead of showing them"},                               \
-    {"values", nullptr, CLI_FIELD(struct remote, rollback.shows_values),                 \
+    {"values", nullptr, REMOTE_OWN(struct rollback_options, shows_values),             \
      .help = "show the values, even in a pipe or a CI log"}
 // clang-format on
 

@@ -48,8 +48,8 @@ static int begin(struct rollback *rollback, const struct remote *given, char **p
 {
     rollback->report = (struct rollback_report){
         .remote = given,
-        .shows_values = given->rollback.shows_values || is_watched(),
-        .lists_writes = !given->rollback.is_confirmed};
+        .shows_values = rollback_options_of(given)->shows_values || is_watched(),
+        .lists_writes = !rollback_options_of(given)->is_confirmed};
     rollback->confirmation.fence = given->values[OPTION_FENCE];
     return undo_pages_open(&rollback->pages, &rollback->remote, given, prefix);
 }
@@ -92,7 +92,9 @@ static int check_extent(struct rollback *rollback)
                 is_final ? "the history cannot hold the values that this replaces or "
                            "deletes. Only a backup could bring them back"
                          : "that state has no keys with this prefix");
-    return !remote->rollback.is_confirmed ? CLI_OK : is_final ? CLI_CONFLICT : CLI_USAGE;
+    return !rollback_options_of(remote)->is_confirmed ? CLI_OK
+           : is_final                                 ? CLI_CONFLICT
+                                                      : CLI_USAGE;
 }
 
 static void print_command(const struct rollback *rollback, const char *purpose)
@@ -190,7 +192,7 @@ static void explain_no_change(const struct rollback *rollback)
 static int finish(struct rollback *rollback, int code)
 {
     struct undo_pages *pages = &rollback->pages;
-    const bool is_confirmed = rollback->remote.rollback.is_confirmed;
+    const bool is_confirmed = rollback_options_of(&rollback->remote)->is_confirmed;
     if (code == CLI_OK) {
         code = undo_pages_preview(pages, is_confirmed ? nullptr : report_page,
                                   &rollback->report);

@@ -157,7 +157,7 @@ void kv_etcd_apply(struct kv *kv,
                    struct response *out_response)
 {
     out_response->result.status = CS_OK;
-    switch (command->op.number) {
+    switch ((int)command->op.number) {
     case OP_LEASE_GRANT:
         grant_lease(kv, command, time_ms, out_response);
         break;

@@ -162,9 +162,11 @@ static bool holds(const struct command *command, const struct item *item)
         return item != nullptr;
     case COMMAND_IF_REVISION:
         return item != nullptr && item->modified_revision == command->condition_revision;
-    default:
-        return true; // COMMAND_ALWAYS: command_unpack() refuses unknown conditions
+    case COMMAND_ALWAYS:
+    case COMMAND_CONDITIONS: // command_unpack() refuses it
+        break;
     }
+    return true;
 }
 
 /* A plain command has one operation and at most one condition. */

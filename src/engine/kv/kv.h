@@ -19,6 +19,7 @@
 #include "engine/kv/txn/refusal_reason.h"
 #include "protocol/api/access.h"
 #include "protocol/api/response.h"
+#include "protocol/api/txn.h"
 #include "protocol/wire/command.h"
 
 struct author;
@@ -81,12 +82,6 @@ const struct history *kv_history(const struct kv *kv);
  * revisions and session ids. The old cluster may have used these numbers for other writes.
  */
 void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap);
-
-enum kv_credentials {
-    KV_NO_CREDENTIALS,
-    KV_TOKENS,
-    KV_ALL_CREDENTIALS
-}; // all: etcd's users too
 
 /* True if the state has any of these. */
 bool kv_has_credentials(const struct kv *kv, enum kv_credentials credentials);
@@ -155,7 +150,7 @@ void kv_observe(struct kv *kv,
                 void *context);
 
 struct kv_obstacle { // the first condition that currently fails
-    uint32_t what;   // enum condition_what
+    enum condition_what what;
     uint32_t relation;
     uint64_t number; // the operand
     struct cs_view text;

@@ -92,9 +92,6 @@ extern const struct etcd_method etcd_metrics_page; // Prometheus's text format
 // PROBLEM_UNREADY.
 extern const struct etcd_method etcd_local_probe;
 extern const struct etcd_method etcd_full_probe;
-// A native backup. These announce its size, and pause while the sink is full.
-extern const struct etcd_method etcd_backup_page;
-extern const struct etcd_method etcd_local_backup_page;
 
 /* ---- metrics; any thread ---- */
 

@@ -2,8 +2,6 @@
  * snapshot.c - Maintenance.Snapshot. The call begins a native backup, which checks the admin right
  * and yields a snapshot with every acknowledged write (R5). An export thread then reads that file
  * itself, and the call sends its parts as the client reads.
- *
- * The page /-/snapshot passes the native backup on unchanged, one part at a time.
  */
 #include "base/clock.h"
 #include "base/limits/resources.h"
@@ -126,13 +124,6 @@ static void advance(struct etcd_call *call, void *context)
 
 /* ---- the native backup ---- */
 
-static const struct limit_claim BACKUP = {.resource = RESOURCE_BACKUPS};
-
-static void refuse_busy(struct etcd_call *call)
-{
-    call_fail(call, ETCD_RESOURCE_EXHAUSTED, "consens: %s", limit_refuse(&BACKUP).text);
-}
-
 /* Avoids UNAVAILABLE, after which Go's client retries without end and a backup job would hang. */
 static void refuse(struct etcd_call *call, const struct response *response)
 {
@@ -144,9 +135,7 @@ static void refuse(struct etcd_call *call, const struct response *response)
         call_fail(call, ETCD_FAILED_PRECONDITION,
                   "consens: this node has no quorum, so its snapshot could lack "
                   "acknowledged writes. Use another node, or `consens "
-                  "snapshot save --local`%s",
-                  call->method->grpc_path != nullptr ? " and `consens snapshot convert`"
-                                                     : "");
+                  "snapshot save --local` and `consens snapshot convert`");
     } else if (status == CS_DISK_FULL || status == CS_STARTING ||
                status == CS_TIMED_OUT) {
         call_fail(call,
@@ -201,7 +190,8 @@ static void begin(struct etcd_call *call, const ProtobufCMessage *request)
     transfer->give_up_ms = clock_now_ms() + CREATE_MS_MAX;
     transfer->export_thread = export_thread_new();
     if (transfer->export_thread == nullptr) {
-        refuse_busy(call);
+        call_fail(call, ETCD_RESOURCE_EXHAUSTED, "consens: %s",
+                  limit_refuse(&(struct limit_claim){.resource = RESOURCE_BACKUPS}).text);
     }
     (void)call_ask(call, &backup, take_snapshot, transfer);
 }
@@ -209,99 +199,3 @@ static void begin(struct etcd_call *call, const ProtobufCMessage *request)
 const struct etcd_handler etcd_snapshot_handler = {.state_bytes = sizeof(struct transfer),
                                                    .receive = begin,
                                                    .close = close_feed};
-
-/* ---- the page ---- */
-
-struct download {
-    struct request next;
-    uint64_t give_up_ms;
-    uint32_t failure_count; // of the next part
-    struct share place;
-};
-
-static call_callback take_part;
-
-static void ask_part(struct etcd_call *call, void *context)
-{
-    struct download *download = context;
-    if (call->sink->is_full(call->sink)) {
-        call_pause(call, ask_part, download);
-    } else {
-        (void)call_ask_now(call, &download->next, take_part, download);
-    }
-}
-
-static void pass_part(struct etcd_call *call, const struct response *response)
-{
-    struct download *download = call->state;
-    const struct cs_view part = response->result.value;
-    if (download->next.offset == 0) {
-        call->sink->announce(call->sink, response->snapshot_bytes);
-    }
-    download->failure_count = 0;
-    download->next = (struct request){.command.op.number = OP_SNAPSHOT,
-                                      .snapshot_slot = response->snapshot_slot,
-                                      .offset = download->next.offset + part.bytes};
-    struct cs_buffer *out = call_extend(call);
-    if (out != nullptr) {
-        buffer_append(out, part.data, part.bytes);
-    }
-    if (out == nullptr || download->next.offset == response->snapshot_bytes) {
-        call_end(call, FAILURE_NONE);
-    }
-}
-
-/*
- * Passes a part on, and asks for the next. Creating the backup may take longer than one request, so
- * a timeout of the first part only repeats the request.
- */
-static void
-take_part(struct etcd_call *call, void *context, const struct response *response)
-{
-    struct download *download = context;
-    enum cs_status status = response->result.status;
-    bool is_first = download->next.offset == 0;
-    if (status == CS_OK) {
-        pass_part(call, response);
-    } else if (is_first && status == CS_TIMED_OUT &&
-               clock_now_ms() < download->give_up_ms) {
-        download->next.min_revision = response->revision > 0 ? 1 : 0; // the same backup
-    } else if (is_first || !response->is_retryable ||
-               ++download->failure_count == ATTEMPTS_MAX) {
-        refuse(call, response);
-    }
-    if (!call->has_ended) {
-        ask_part(call, download);
-    }
-}
-
-/* Starts /-/snapshot, unless the node already serves its maximum of backups. */
-static void begin_download(struct etcd_call *call, const ProtobufCMessage *request)
-{
-    (void)request;
-    struct download *download = call->state;
-    download->next.command.op.number = OP_SNAPSHOT;
-    if (call->method == &etcd_local_backup_page) {
-        download->next.consistency = REQUEST_LOCAL;
-    }
-    download->give_up_ms = clock_now_ms() + CREATE_MS_MAX;
-    if (limit_take(&BACKUP, &download->place)) {
-        ask_part(call, download);
-    } else {
-        refuse_busy(call);
-    }
-}
-
-static void close_download(struct etcd_call *call)
-{
-    struct download *download = call->state;
-    limit_return(&download->place);
-}
-
-static const struct etcd_handler PAGE_HANDLER = {.state_bytes = sizeof(struct download),
-                                                 .receive = begin_download,
-                                                 .close = close_download};
-const struct etcd_method etcd_backup_page = {.request = &pb__empty__descriptor,
-                                             .handler = &PAGE_HANDLER};
-const struct etcd_method etcd_local_backup_page = {.request = &pb__empty__descriptor,
-                                                   .handler = &PAGE_HANDLER};

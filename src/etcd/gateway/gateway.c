@@ -24,13 +24,15 @@ enum {
     BODY_BYTES_MAX = 2 * LIMIT_VALUE_BYTES, // base64 adds a third
     STREAM_BODY_BYTES_MAX = 64 * 1024,      // of a stream of requests, which keeps them
     STRANGER_BODY_BYTES_MAX = 4096,
-    CALL_MS = 15 * 1000, // without progress; reached only if the engine is stuck
+    EXCHANGE_BYTES = 2048, // with its call
+    CALL_MS = 15 * 1000,   // without progress; reached only if the engine is stuck
 };
 
 struct gateway {
     struct etcd *etcd;
     const struct settings *settings;
-    atomic_uint unpooled_count; // of exchanges that wait for the engine outside a pool
+    atomic_uint
+        unadmitted_count; // of exchanges that wait for the engine without admission
 };
 
 struct line {               // a link, and its state
@@ -43,8 +45,8 @@ struct session {
     int poll;
     void *event_data;
     // A link of their own keeps health checks from waiting behind large responses.
-    struct line pooled;
-    struct line unpooled;
+    struct line admitted;
+    struct line unadmitted;
 };
 
 struct exchange { // one request
@@ -57,10 +59,9 @@ struct exchange { // one request
     struct line *line;    // of the JSON call
     uint64_t deadline_ms; // of the current wait; 0: none has begun
     bool is_running;      // the JSON call belongs to the current step
-    bool is_unpooled;     // it counts in gateway.unpooled_count
+    bool is_unadmitted;   // it counts in gateway.unadmitted_count
     bool is_trusted;      // the node demands no credential, or has accepted this one
     bool is_identifying;  // its call only asks for the user, whose share it needs
-    bool has_planned_user;
     bool is_refused;
     struct refusal refusal;
     struct cs_buffer body;
@@ -108,15 +109,15 @@ static bool receive_some(struct line *line, bool has_event)
 static bool advance_session(void *state, bool has_event)
 {
     struct session *session = state;
-    bool has_more = receive_some(&session->unpooled, has_event);
-    return receive_some(&session->pooled, has_event) || has_more;
+    bool has_more = receive_some(&session->unadmitted, has_event);
+    return receive_some(&session->admitted, has_event) || has_more;
 }
 
 static void close_session(void *state)
 {
     struct session *session = state;
-    etcd_link_close(&session->pooled.link);
-    etcd_link_close(&session->unpooled.link);
+    etcd_link_close(&session->admitted.link);
+    etcd_link_close(&session->unadmitted.link);
     free(session);
 }
 
@@ -156,29 +157,29 @@ static bool open_call(struct exchange *exchange, struct line *line, uint64_t tim
     return true;
 }
 
-// Counts a request that waits outside the admission pools. False: too many do so already.
-static bool enter_unpooled(struct exchange *exchange)
+// Counts a request that waits without admission. False: too many do so already.
+static bool enter_unadmitted(struct exchange *exchange)
 {
     struct gateway *gateway = exchange->session->gateway;
-    exchange->is_unpooled = true;
-    return atomic_fetch_add(&gateway->unpooled_count, 1) <
+    exchange->is_unadmitted = true;
+    return atomic_fetch_add(&gateway->unadmitted_count, 1) <
            gateway->settings->http_threads;
 }
 
-static void leave_unpooled(struct exchange *exchange)
+static void leave_unadmitted(struct exchange *exchange)
 {
     http_end_login(exchange->request);
-    if (exchange->is_unpooled) {
-        (void)atomic_fetch_sub(&exchange->session->gateway->unpooled_count, 1);
-        exchange->is_unpooled = false;
+    if (exchange->is_unadmitted) {
+        (void)atomic_fetch_sub(&exchange->session->gateway->unadmitted_count, 1);
+        exchange->is_unadmitted = false;
     }
 }
 
-// Calls in no pool stop waiting for the cluster once there are many.
-static bool open_unpooled_call(struct exchange *exchange)
+// Calls without admission stop waiting for the cluster once there are many.
+static bool open_unadmitted_call(struct exchange *exchange)
 {
-    uint64_t timeout_ms = enter_unpooled(exchange) ? 0 : 1;
-    return open_call(exchange, &exchange->session->unpooled, timeout_ms);
+    uint64_t timeout_ms = enter_unadmitted(exchange) ? 0 : 1;
+    return open_call(exchange, &exchange->session->unadmitted, timeout_ms);
 }
 
 static bool has_ended(const struct json_call *json_call)
@@ -300,20 +301,20 @@ static bool check_head(struct exchange *exchange)
 static bool is_ordinary(const struct exchange *exchange)
 {
     const struct http_request *request = exchange->request;
-    return !request->is_stranger && request->has_whole_body &&
+    return !request->is_stranger && !request->is_crowded && request->has_whole_body &&
            !exchange->target.method->gives_stream && !exchange->target.method->is_lasting;
 }
 
-// Checks the credential first, so that a stranger gets no place in a pool and no memory for a body.
+// Checks the credential first, so that a stranger is not admitted, and gets no memory for a body.
 static enum http_step verify(struct exchange *exchange)
 {
-    if (!exchange->is_running && open_unpooled_call(exchange)) {
+    if (!exchange->is_running && open_unadmitted_call(exchange)) {
         etcd_call_authenticate(exchange->json_call.call);
     }
     if (exchange->is_running && !run_until(exchange, is_judged)) {
         return HTTP_STEP_LATER;
     }
-    leave_unpooled(exchange);
+    leave_unadmitted(exchange);
     json_call_maybe_refuse_watch(&exchange->json_call);
     exchange->is_refused = !exchange->is_trusted;
     return exchange->is_refused ? HTTP_STEP_FAILED : HTTP_STEP_DONE;
@@ -327,7 +328,7 @@ static bool awaits_engine(struct exchange *exchange)
     bool must_wait = etcd_is_loading(etcd) ||
                      (etcd_is_cut_off(etcd) && !exchange->target.method->is_lasting &&
                       json_call_is_from_patroni(exchange->request));
-    if (must_wait && !exchange->is_unpooled && enter_unpooled(exchange)) {
+    if (must_wait && !exchange->is_unadmitted && enter_unadmitted(exchange)) {
         exchange->deadline_ms = clock_now_ms() + ETCD_TIMEOUT_MS;
     }
     if (must_wait && clock_now_ms() < exchange->deadline_ms &&
@@ -335,7 +336,7 @@ static bool awaits_engine(struct exchange *exchange)
         return true;
     }
     exchange->deadline_ms = 0;
-    leave_unpooled(exchange);
+    leave_unadmitted(exchange);
     return false;
 }
 
@@ -364,14 +365,14 @@ static bool is_identified(const struct json_call *json_call)
     return json_call->has_ended || etcd_call_identify(json_call->call, &user);
 }
 
-// The server admits a stream or an overdue request by its user, so a call of the session asks for
-// that. If it fails, the request is anonymous, and meets the error itself. False: later.
+// The server admits a stream by its user, and so any request while it is crowded. A call of the
+// session asks for that. If it fails, the request is anonymous, and meets the error itself. False: later.
 static bool identify(struct exchange *exchange, uint64_t *out_user)
 {
     if (!exchange->is_identifying &&
         exchange->caller.token.bytes + exchange->caller.client_name.bytes > 0) {
         exchange->is_identifying = true;
-        (void)open_call(exchange, &exchange->session->pooled, 0);
+        (void)open_call(exchange, &exchange->session->admitted, 0);
     }
     if (exchange->is_running && run_until(exchange, is_identified)) {
         (void)etcd_call_identify(exchange->json_call.call, out_user);
@@ -390,13 +391,6 @@ static enum http_step plan(void *state, struct http_plan *out)
         awaits_engine(exchange)) {
         return HTTP_STEP_LATER;
     }
-    if (exchange->request->is_overdue && !exchange->has_planned_user) {
-        if (!identify(exchange, &out->user)) {
-            return HTTP_STEP_LATER;
-        }
-        exchange->is_identifying = false;
-        exchange->has_planned_user = true;
-    }
     out->body_name = "request"; // Patroni sends one even with GET /version
     if (exchange->target.page != PAGE_NONE ||
         (!exchange->is_trusted && method->is_public)) {
@@ -404,10 +398,18 @@ static enum http_step plan(void *state, struct http_plan *out)
         out->body_bytes_max = STRANGER_BODY_BYTES_MAX;
         return HTTP_STEP_DONE;
     }
-    out->pool = HTTP_POOL_REGULAR;
+    out->wait = HTTP_WAITS_BRIEFLY;
     out->body_bytes_max = method->takes_stream ? STREAM_BODY_BYTES_MAX : BODY_BYTES_MAX;
-    return exchange->is_trusted || is_ordinary(exchange) ? HTTP_STEP_DONE
-                                                         : verify(exchange);
+    const enum http_step step =
+        exchange->is_trusted || is_ordinary(exchange) ? HTTP_STEP_DONE : verify(exchange);
+    if (step != HTTP_STEP_DONE || !exchange->request->is_crowded) {
+        return step;
+    }
+    if (!identify(exchange, &out->user)) {
+        return HTTP_STEP_LATER;
+    }
+    exchange->is_identifying = false;
+    return HTTP_STEP_DONE;
 }
 
 /* ---- the reply --------------------------------------------------------------------- */
@@ -418,11 +420,6 @@ static void put_output(struct exchange *exchange)
     exchange->reply.body = view_of_buffer(&exchange->json_call.output);
     exchange->reply.must_close = exchange->json_call.must_close;
     exchange->reply.is_read = exchange->json_call.sink.is_read;
-    if (exchange->target.is_backup && exchange->json_call.has_response) {
-        exchange->reply.content_fields = "Content-Type: application/octet-stream\r\n"
-                                         "Cross-Origin-Resource-Policy: same-origin\r\n"
-                                         "Cache-Control: no-store\r\n";
-    }
     if (exchange->json_call.announced_bytes > 0) {
         exchange->reply.more_bytes =
             exchange->json_call.announced_bytes - exchange->reply.body.bytes;
@@ -433,7 +430,7 @@ static void put_output(struct exchange *exchange)
 static bool begin_login(struct exchange *exchange)
 {
     struct json_call *json_call = &exchange->json_call;
-    if (!open_call(exchange, &exchange->session->unpooled, 0)) {
+    if (!open_call(exchange, &exchange->session->unadmitted, 0)) {
         return false;
     }
     json_call_read_body(json_call, exchange->request->body);
@@ -451,9 +448,9 @@ static bool begin_call(struct exchange *exchange)
     if (exchange->target.method->request == &pb__authenticate_request__descriptor) {
         return begin_login(exchange);
     }
-    bool is_unpooled = !exchange->is_trusted && exchange->target.method->is_public;
-    if (!(is_unpooled ? open_unpooled_call(exchange)
-                      : open_call(exchange, &exchange->session->pooled, 0))) {
+    bool is_unadmitted = !exchange->is_trusted && exchange->target.method->is_public;
+    if (!(is_unadmitted ? open_unadmitted_call(exchange)
+                        : open_call(exchange, &exchange->session->admitted, 0))) {
         return false;
     }
     json_call_read_body(&exchange->json_call, exchange->request->body);
@@ -487,27 +484,12 @@ static void put_probe(struct exchange *exchange)
     }
 }
 
-// A password counts as a login, so that guesses do not take the places of health checks.
-static bool begin_page(struct exchange *exchange)
-{
-    struct cs_view user =
-        exchange->target.page == PAGE_NATIVE
-            ? password_read_basic(exchange->caller.token, &exchange->password).name
-            : view_of(nullptr, 0);
-    if (user.bytes == 0) {
-        return open_unpooled_call(exchange);
-    }
-    uint64_t timeout_ms =
-        http_begin_login(exchange->request, user) ? 0 : PASSWORD_NO_WAIT_MS;
-    return open_call(exchange, &exchange->session->unpooled, timeout_ms);
-}
-
 static enum http_step serve_page(struct exchange *exchange)
 {
     const struct gateway_target *target = &exchange->target;
     if (target->method != nullptr && !exchange->is_running) {
-        if (begin_page(exchange)) {
-            json_call_read_page(&exchange->json_call, exchange->request->body);
+        if (open_unadmitted_call(exchange)) {
+            json_call_read_body(&exchange->json_call, view_of(nullptr, 0));
         } else if (target->page != PAGE_PROBE) {
             return HTTP_STEP_FAILED;
         }
@@ -519,8 +501,6 @@ static enum http_step serve_page(struct exchange *exchange)
         put_probe(exchange);
     } else if (target->page == PAGE_METRICS) {
         exchange->reply = json_call_metrics_reply(&exchange->json_call);
-    } else if (target->page == PAGE_NATIVE) {
-        put_output(exchange);
     } else {
         exchange->reply = (struct http_reply){.status = 200,
                                               .content_fields = GATEWAY_JSON_FIELDS,
@@ -602,7 +582,7 @@ static const struct http_reply *respond(void *state)
     if (step == HTTP_STEP_FAILED) {
         put_refusal(exchange, &exchange->refusal);
     }
-    leave_unpooled(exchange);
+    leave_unadmitted(exchange);
     add_cors(exchange);
     exchange->reply.is_stranger = !exchange->is_trusted;
     // Its clients may lack the certificate that the API demands, so they keep no place.
@@ -632,7 +612,7 @@ static enum http_step read_more(void *state, struct cs_view *out_part)
 static void finish(void *state)
 {
     struct exchange *exchange = state;
-    leave_unpooled(exchange);
+    leave_unadmitted(exchange);
     close_call(exchange);
     buffer_fini(&exchange->password);
     buffer_fini(&exchange->body);
@@ -641,6 +621,7 @@ static void finish(void *state)
 }
 
 const struct http_handler gateway_handler = {
+    .exchange_bytes = EXCHANGE_BYTES,
     .open = open_session,
     .advance = advance_session,
     .close = close_session,

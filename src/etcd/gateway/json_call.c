@@ -367,19 +367,6 @@ void json_call_close(struct json_call *adapter)
     *adapter = (struct json_call){};
 }
 
-// Calls take only etcd's messages, so a native body travels as the value of a PutRequest.
-void json_call_read_page(struct json_call *adapter, struct cs_view body)
-{
-    struct cs_buffer message = {};
-    if (adapter->method->request == &pb__put_request__descriptor) {
-        struct json json = json_open_line(&message);
-        json_put_base64(&json, "value", body);
-        json_close_object(&json);
-    }
-    json_call_read_body(adapter, view_of_buffer(&message));
-    buffer_fini(&message);
-}
-
 struct http_reply json_call_metrics_reply(const struct json_call *adapter)
 {
     struct http_reply reply = json_call_head(adapter);

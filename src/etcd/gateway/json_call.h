@@ -49,8 +49,6 @@ void json_call_open(struct json_call *adapter,
                     const struct etcd_caller *caller);
 /* Decodes the first request, and keeps the later ones of a stream. Nothing is sent yet. */
 void json_call_read_body(struct json_call *adapter, struct cs_view body);
-/* The same for a page, whose body is no message of etcd. */
-void json_call_read_page(struct json_call *adapter, struct cs_view body);
 /* In place of a body: if the sink has a `refusal`, the call refuses one watch and ends. */
 void json_call_maybe_refuse_watch(struct json_call *adapter);
 /* Passes on a request, or continues the call. False: that has changed nothing. */

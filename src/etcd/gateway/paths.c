@@ -2,7 +2,6 @@
 #include "etcd/gateway/paths.h"
 
 #include "base/text.h"
-#include "etcd/api/status_pages.h"
 #include "net/http/http.h"
 
 static bool refuse_path(struct cs_view path, struct refusal *refusal)
@@ -16,8 +15,8 @@ static bool refuse_path(struct cs_view path, struct refusal *refusal)
     }
     return refuse(
         refusal, CS_NOT_FOUND,
-        "%s is not a path of etcd's v3 API; the native API of consens is on the "
-        "node's HTTP port",
+        "%s is not a path of etcd's v3 API. This port serves the native API of consens "
+        "only under /-/, with keys at /-/kv/KEY; the web page needs the node's HTTP port",
         shown);
 }
 
@@ -27,29 +26,14 @@ static bool refuse_method(const char *allowed, struct refusal *refusal)
     return refuse(refusal, CS_METHOD, "this path takes only %s", allowed);
 }
 
-static const struct etcd_method *find_native(struct cs_view path)
-{
-    return view_is_text(path, "/-/status")    ? &etcd_status_page
-           : view_is_text(path, "/-/members") ? &etcd_members_page
-           : view_is_text(path, "/-/callers") ? &etcd_callers_page
-           : view_is_text(path, "/-/brake")   ? &etcd_brake_page
-                                              : nullptr;
-}
-
 static struct gateway_target find_page(struct cs_view path, struct cs_view query)
 {
-    struct gateway_target target = {.method = find_native(path)};
-    if (target.method != nullptr) {
-        target.page = PAGE_NATIVE;
-    } else if (view_is_text(path, "/version")) {
+    struct gateway_target target = {};
+    if (view_is_text(path, "/version")) {
         target.page = PAGE_VERSION;
     } else if (view_is_text(path, "/metrics")) {
         target =
             (struct gateway_target){.method = &etcd_metrics_page, .page = PAGE_METRICS};
-    } else if (view_is_text(path, "/-/snapshot")) {
-        target.is_backup = true;
-        target.method = view_is_text(query, "consistency=local") ? &etcd_local_backup_page
-                                                                 : &etcd_backup_page;
     } else if (probes_find(path, query, &target.probe)) {
         target.method = probes_method_of(&target.probe);
         target.page = PAGE_PROBE;
@@ -73,15 +57,11 @@ bool paths_find_target(const struct http_request *request,
                       "this port serves only /metrics, /health, /livez and /readyz; the "
                       "API is on the client URLs");
     }
-    if (out->is_backup) {
-        return view_is_text(request->method, "GET") || refuse_method("GET", refusal);
-    }
-    if (out->page != PAGE_NONE && out->method != &etcd_brake_page) {
+    if (out->page != PAGE_NONE) {
         return view_is_text(request->method, "GET") || request->is_head || is_options ||
                refuse_method("GET, HEAD", refusal);
     }
-    out->method =
-        out->method != nullptr ? out->method : etcd_method_of_json(request->path);
+    out->method = etcd_method_of_json(request->path);
     if (out->method == nullptr) {
         return refuse_path(request->path, refusal);
     }

@@ -18,14 +18,12 @@ enum gateway_page {
     PAGE_VERSION,
     PAGE_PROBE,
     PAGE_METRICS,
-    PAGE_NATIVE, // JSON of the native API, for the commands
 };
 
 struct gateway_target {
     const struct etcd_method *method; // to call; NULL for a fixed page
     enum gateway_page page;
     struct health_probe probe; // of PAGE_PROBE
-    bool is_backup;            // it is served like a call, but is no JSON
 };
 
 /* False: 404 or 405. */

@@ -9,16 +9,16 @@
 #include "etcd/api/etcd.h"
 
 struct h2_connection; // net/http/h2_connection.h
-struct http_handler;  // net/http/http.h
+struct http_fronts;   // net/http/http.h
 
 struct grpc_setup {
     struct etcd *etcd;
     // Receives the numbers of connections and streams. While it has `is_catching_up`, new
     // connections wait and others get GOAWAY.
     struct progress *progress;
-    const struct http_handler *handler; // of all requests that are not gRPC
-    void *handler_context;
-    uint32_t requests_max; // of those that run at once
+    const struct http_fronts
+        *fronts;           // for all requests that are not gRPC; used at the start
+    uint32_t asking_max;   // of those of strangers, at the engine at once
     uint32_t thread_count; // up to LIMIT_THREADS; 0 counts as 1
     bool has_strangers;    // the node demands a credential
 };

@@ -38,15 +38,30 @@ void loop_drop(struct loop *loop, struct h2_connection *h2)
     h2_connection_destroy(&h2);
 }
 
+bool loop_pass_on(struct loop *loop, struct h2_connection *h2)
+{
+    struct grpc *grpc = loop->all;
+    struct loop *next =
+        &grpc->loops[(loop - grpc->loops + 1) % grpc->quotas.thread_count];
+    CHECK(pthread_mutex_lock(&grpc->lock) == 0);
+    const bool is_passed =
+        ++h2->pass_count < grpc->quotas.thread_count && grpc->wanted_phase == SERVING;
+    if (is_passed) {
+        loop->h2_count--;
+        next->h2_count++;
+        STAILQ_INSERT_TAIL(&next->arrived, h2, links);
+        CHECK(eventfd_write(next->waker, 1) == 0);
+    }
+    CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
+    return is_passed;
+}
+
 static void close_client(struct loop *loop, struct grpc_client *client)
 {
     session_fini(&client->session);
     node_quotas_publish(&loop->thread_state);
     node_quotas_withdraw(
         &loop->thread_state); // without clients, the thread has no further turn
-    CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
-    TAILQ_REMOVE(&loop->all->clients, client, links);
-    CHECK(pthread_mutex_unlock(&loop->all->lock) == 0);
     TAILQ_REMOVE(&loop->clients, client, siblings);
     // The analyzer cannot follow the lists' back links.
     CHECK(TAILQ_FIRST(&loop->clients) != client &&
@@ -181,7 +196,6 @@ static void flush_all(struct loop *loop)
     }
 }
 
-// Lets grpc.c close a connection of any thread, in a shortage or at a stop.
 void loop_close(struct grpc_client *client)
 {
     close_client((struct loop *)client->session.thread_state, client);
@@ -230,9 +244,6 @@ void loop_adopt(struct loop *loop, struct h2_connection *h2)
                              .h2 = h2,
                              .events = EPOLLIN};
     TAILQ_INSERT_TAIL(&loop->clients, client, siblings);
-    CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
-    TAILQ_INSERT_TAIL(&loop->all->clients, client, links);
-    CHECK(pthread_mutex_unlock(&loop->all->lock) == 0);
     loop->all->setup.progress->grpc_connections++;
     loop->may_withhold = loop->may_withhold || client->session.is_withheld;
     session_init(&client->session);
@@ -352,9 +363,9 @@ void loop_receive(struct loop *loop)
     int wait_ms = !TAILQ_EMPTY(&loop->clients) || loop->block_cache.bytes > 0
                       ? SESSION_TICK_MS
                       : -1;
+    wait_ms = wait_ms > 0 && memory_must_shed() ? LIMIT_SHED_MS : wait_ms;
     wait_ms = loop->may_withhold ? HOLDING_MS : wait_ms;
-    bool has_work = thread_state_has_work(thread_state) ||
-                    memory_must_shed(thread_state->quotas->sums[SUM_STANDING]);
+    bool has_work = thread_state_has_work(thread_state);
     int count =
         epoll_wait(thread_state->poll, events, EVENTS_MAX, has_work ? 0 : wait_ms);
     thread_state->now_ms = clock_now_ms();

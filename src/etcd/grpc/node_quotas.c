@@ -7,7 +7,6 @@
 void node_quotas_publish(struct thread_state *thread)
 {
     const uint64_t own[SUMS] = {[SUM_MEMORY] = thread->memory_bytes,
-                                [SUM_STANDING] = thread->standing_bytes,
                                 [SUM_STRANGERS] = thread->strangers_bytes,
                                 [SUM_LASTING] = thread->lasting_bytes};
     memory_count(MEMORY_TRANSFERS, &thread->counted_bytes, thread->memory_bytes);

@@ -1,7 +1,6 @@
 /*
  * plain_request.c - serves HTTP/2 requests that are not gRPC, such as JSON and health checks. It
- * drives the gateway's handler through the same phases as the HTTP/1.1 server, so both behave
- * alike.
+ * drives a front's handler through the same phases as the HTTP/1.1 server, so both behave alike.
  */
 #include "etcd/grpc/plain_request.h"
 
@@ -17,10 +16,7 @@
 
 #include <stdlib.h>
 
-enum {
-    EXCHANGE_BYTES = 3072, // its own state and the handler's
-    SIZES_BYTES = 8,       // before a kept field
-};
+enum { SIZES_BYTES = 8 }; // before a kept field
 
 enum phase { PLANNING, READING, ADMITTING, RESPONDING, SENDING_PARTS, STREAMING };
 
@@ -38,8 +34,8 @@ struct plain_request {
     bool has_planned;
     struct http_plan plan;
     struct refusal refusal;
+    const struct http_session *front;
     void *state;                // the handler's; NULL once it has finished
-    bool is_pooled;             // it counts in QUOTA_POOLED
     bool is_asking;             // it counts in QUOTA_ASKING
     uint64_t more_bytes;        // of the reply
     struct http_stream *source; // in STREAMING
@@ -116,9 +112,10 @@ static void wake_client(struct http_client *client)
 // A reset or the end of the connection closes the request at once.
 static enum http_presence check_client(struct http_client *client, bool is_long_poll)
 {
-    (void)client;
     (void)is_long_poll;
-    return HTTP_PRESENT;
+    return ((struct plain_request *)client)->request.cancellation != nullptr
+               ? HTTP_GONE
+               : HTTP_PRESENT;
 }
 
 void plain_request_open(struct stream *stream, struct cs_buffer *kept)
@@ -133,6 +130,7 @@ void plain_request_open(struct stream *stream, struct cs_buffer *kept)
         .request = {.address = session->address,
                     .descriptor = session->descriptor,
                     .is_tls = session->is_tls,
+                    .is_etcd_port = true,
                     .client_name = session->client_name,
                     .client = &plain->client,
                     .is_stopping = &thread->is_stopping}};
@@ -140,14 +138,15 @@ void plain_request_open(struct stream *stream, struct cs_buffer *kept)
     take_fields(plain);
     stream->plain = plain;
     stream->is_json = true;
-    stream->request_bytes =
-        EXCHANGE_BYTES + plain->kept.capacity_bytes + plain->fields.capacity_bytes;
-    plain->state = thread->handler->begin(thread->gateway, &plain->request);
+    plain->front = http_sessions_choose(&thread->sessions, &plain->request);
+    stream->request_bytes = sizeof *plain + plain->front->handler->exchange_bytes +
+                            plain->kept.capacity_bytes + plain->fields.capacity_bytes;
+    plain->state = plain->front->handler->begin(plain->front->state, &plain->request);
 }
 
 /* ---- turns at the engine ---- */
 
-// Allows a stranger's connection one request at the engine, and all of them half a pool. One
+// Allows a stranger's connection one request at the engine, and all of them a few. One
 // connection could otherwise ask as much as thousands over HTTP/1.1. False: the request waits.
 static bool begin_asking(struct plain_request *plain)
 {
@@ -156,7 +155,7 @@ static bool begin_asking(struct plain_request *plain)
     if (session->is_trusted || plain->is_asking) {
         return true;
     }
-    bool fits = thread->quotas->taken[QUOTA_ASKING] <= thread->pooled_max / 2;
+    bool fits = thread->quotas->taken[QUOTA_ASKING] <= thread->asking_max;
     if (session->is_asking || !node_quotas_take(thread, QUOTA_ASKING, 1, fits)) {
         return stream_limits_wait(plain->stream);
     }
@@ -164,15 +163,14 @@ static bool begin_asking(struct plain_request *plain)
     return true;
 }
 
-// Returns the request's place in the pool or among the strangers, so that a waiting one can run.
+// Returns the request's place among the strangers, so that a waiting one can run.
 static void end_turn(struct plain_request *plain)
 {
     struct grpc_session *session = plain->stream->session;
     struct thread_state *thread = session->thread_state;
     node_quotas_release(thread, QUOTA_ASKING, plain->is_asking ? 1 : 0);
-    node_quotas_release(thread, QUOTA_POOLED, plain->is_pooled ? 1 : 0);
     session->is_asking = session->is_asking && !plain->is_asking;
-    plain->is_asking = plain->is_pooled = false;
+    plain->is_asking = false;
 }
 
 /* ---- the request; each step returns whether the next one may follow at once ---- */
@@ -198,7 +196,7 @@ static bool refuse_distrusted(struct plain_request *plain)
         "the client certificate is no longer valid. Connect again with a new one");
 }
 
-// Lets the handler verify the caller, and choose the pool and the limit of the body.
+// Lets the handler verify the caller, and choose the admission and the limit of the body.
 static bool plan(struct plain_request *plain)
 {
     struct grpc_session *session = plain->stream->session;
@@ -210,8 +208,7 @@ static bool plan(struct plain_request *plain)
         plain->request.is_stranger = !session->is_trusted;
         plain->request.has_whole_body = plain->stream->has_input_ended;
     }
-    enum http_step step =
-        session->thread_state->handler->plan(plain->state, &plain->plan);
+    enum http_step step = plain->front->handler->plan(plain->state, &plain->plan);
     if (step == HTTP_STEP_LATER) {
         return false;
     }
@@ -290,30 +287,20 @@ static bool read_body(struct plain_request *plain)
     return false;
 }
 
-// Takes a place in the pool of all threads. It first waits for a client that is behind in reading.
+// It first waits for a client that is behind in reading. A long poll takes a share, as a watch does.
 static bool admit(struct plain_request *plain)
 {
     struct stream *stream = plain->stream;
-    struct thread_state *thread = stream->session->thread_state;
     if (stream->session->unsent_bytes > LIMIT_GRPC_UNSENT_BYTES) {
-        (void)enter(plain, ADMITTING);
         return stream_limits_wait(stream);
     }
-    if (plain->plan.pool == HTTP_POOL_NONE) {
-        return begin_asking(plain) && enter(plain, RESPONDING);
-    }
-    if (node_quotas_take(thread, QUOTA_POOLED, 1,
-                         thread->quotas->taken[QUOTA_POOLED] < thread->pooled_max)) {
-        plain->is_pooled = true;
-        return enter(plain, RESPONDING);
-    }
-    if (count_waited_ms(plain) < LIMIT_HTTP_QUEUE_MS) {
-        return stream_limits_wait(stream);
-    }
-    (void)limit_count_refusal(RESOURCE_HTTP_REQUESTS);
-    return refuse(&plain->refusal, CS_OVERLOADED,
-                  "this node is already serving as many requests as server/http/threads "
-                  "allows: try again, use another node, or raise that setting");
+    const bool is_admitted =
+        plain->plan.wait == HTTP_WAITS_NEVER
+            ? begin_asking(plain)
+            : plain->plan.wait == HTTP_WAITS_BRIEFLY ||
+                  stream_limits_open_end(stream, plain->plan.user, stream->request_bytes,
+                                         &plain->refusal);
+    return is_admitted && enter(plain, RESPONDING);
 }
 
 // The steps before the request runs. A refusal skips the remaining ones.
@@ -358,7 +345,7 @@ static void finish(struct plain_request *plain)
 {
     struct stream *stream = plain->stream;
     if (plain->state != nullptr) {
-        stream->session->thread_state->handler->finish(plain->state);
+        plain->front->handler->finish(plain->state);
         plain->state = nullptr;
     }
     end_turn(plain);
@@ -380,6 +367,7 @@ static bool open_source(struct plain_request *plain, struct http_stream *source)
 {
     struct stream *stream = plain->stream;
     stream->is_lasting = true;
+    stream_limits_close_end(stream); // of a long poll
     if (!stream_limits_open_end(stream, source->user,
                                 sizeof *plain + sizeof *stream + source->bytes,
                                 &plain->refusal)) {
@@ -398,8 +386,12 @@ static bool open_source(struct plain_request *plain, struct http_stream *source)
 static bool respond(struct plain_request *plain)
 {
     struct stream *stream = plain->stream;
-    const struct http_reply *reply =
-        stream->session->thread_state->handler->respond(plain->state);
+    if (stream->session->is_distrusted && plain->plan.wait == HTTP_WAITS_LONG &&
+        plain->refusal.status == CS_OK) {
+        (void)refuse_distrusted(plain);
+        plain->request.cancellation = &plain->refusal;
+    }
+    const struct http_reply *reply = plain->front->handler->respond(plain->state);
     if (reply == nullptr) {
         if (plain->client.login.amount > 0) {
             end_turn(plain);
@@ -430,10 +422,9 @@ static bool send_part(struct plain_request *plain)
     if (response_is_full(stream) && !session->is_distrusted) {
         return false;
     }
-    enum http_step step =
-        session->is_distrusted
-            ? HTTP_STEP_FAILED
-            : session->thread_state->handler->read_more(plain->state, &part);
+    enum http_step step = session->is_distrusted
+                              ? HTTP_STEP_FAILED
+                              : plain->front->handler->read_more(plain->state, &part);
     if (step == HTTP_STEP_LATER) {
         return false;
     }
@@ -467,6 +458,13 @@ static bool read_source(struct plain_request *plain)
     }
     enum http_flow flow =
         stream->output.bytes > 0 ? HTTP_FLOW_IDLE : source->read(source, &stream->output);
+    if (stream->output.bytes > 0) {
+        (void)enter(plain, STREAMING);
+    } else if (source->heartbeat != nullptr &&
+               count_waited_ms(plain) >= HTTP_HEARTBEAT_MS) {
+        text_append(&stream->output, source->heartbeat);
+        (void)enter(plain, STREAMING);
+    }
     stream->has_ended =
         flow == HTTP_FLOW_END || atomic_load(&stream->session->thread_state->is_stopping);
     stream->awaits_output = stream->output.bytes > 0;
@@ -492,8 +490,10 @@ void plain_request_advance(struct stream *stream)
 bool plain_request_needs_ticks(const struct stream *stream)
 {
     const struct plain_request *plain = stream->plain;
-    return plain->source == nullptr || !plain->has_head ||
-           !plain->source->mux_stream.has_sent;
+    const struct http_stream *source = plain->source;
+    return source == nullptr || !plain->has_head || !source->mux_stream.has_sent ||
+           (source->idle_ms > 0 && count_waited_ms(plain) >= source->idle_ms) ||
+           (source->heartbeat != nullptr && count_waited_ms(plain) >= HTTP_HEARTBEAT_MS);
 }
 
 void plain_request_close(struct stream *stream)

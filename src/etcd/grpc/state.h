@@ -14,7 +14,7 @@
 #include "base/limits/memory.h"
 #include "base/limits/socket_memory.h"
 #include "etcd/grpc/fields.h"
-#include "net/http/http.h"
+#include "net/http/sessions.h"
 
 #include <nghttp2/nghttp2.h>
 
@@ -42,18 +42,11 @@ enum {
 TAILQ_HEAD(stream_queue, stream);
 TAILQ_HEAD(grpc_session_queue, grpc_session);
 
-enum sum {
-    SUM_MEMORY,
-    SUM_STANDING,
-    SUM_STRANGERS,
-    SUM_LASTING,
-    SUMS
-}; // of the threads' bytes
+enum sum { SUM_MEMORY, SUM_STRANGERS, SUM_LASTING, SUMS }; // of the threads' bytes
 
 enum quota {
     QUOTA_RESERVED, // bytes for large requests
-    QUOTA_POOLED,   // running requests that are not gRPC
-    QUOTA_ASKING,   // likewise, of strangers
+    QUOTA_ASKING,   // running requests of strangers that are not gRPC
     QUOTAS
 };
 
@@ -71,19 +64,17 @@ struct node_quotas { // of all threads (node_quotas.h)
 struct thread_state {
     struct etcd *etcd;
     struct node_quotas *quotas;
-    uint64_t published[SUMS];
+    _Atomic uint64_t published[SUMS]; // the other threads compare theirs with it
     uint64_t taken[QUOTAS];
     bool has_changed_quota; // in this turn
     int poll;
-    uint64_t now_ms;         // at the start of the turn
-    struct etcd_link *link;  // shared by the calls that do not last
-    bool may_have_responses; // on that link
-    uint32_t part_count;     // of large ranges, in the current read of that link
-    struct mux_socket mux;   // each lasting call has a mux stream on it
-    const struct http_handler *handler; // of requests that are not gRPC
-    void *gateway;                      // its session
-    bool has_gateway_event;
-    uint32_t pooled_max;
+    uint64_t now_ms;               // at the start of the turn
+    struct etcd_link *link;        // shared by the calls that do not last
+    bool may_have_responses;       // on that link
+    uint32_t part_count;           // of large ranges, in the current read of that link
+    struct mux_socket mux;         // each lasting call has a mux stream on it
+    struct http_sessions sessions; // for requests that are not gRPC
+    uint32_t asking_max;
     atomic_bool is_stopping;
     uint32_t stream_count;
     struct stream_queue ready;   // these have work to do
@@ -99,10 +90,9 @@ struct thread_state {
     uint64_t lasting_bytes_max;
     // during a tick: a watcher waits for memory (base/limits/starvation.h)
     bool is_starved;
-    size_t memory_bytes;     // for MEMORY_TRANSFERS
-    uint64_t standing_bytes; // of the sessions
-    size_t strangers_bytes;  // the part of that in sessions that are not trusted
-    uint64_t counted_bytes;  // in MEMORY_TRANSFERS
+    size_t memory_bytes;    // for MEMORY_TRANSFERS
+    size_t strangers_bytes; // the part of that in sessions that are not trusted
+    uint64_t counted_bytes; // in MEMORY_TRANSFERS
 };
 
 struct filter {
@@ -169,12 +159,13 @@ struct stream {
     struct header_fields fields;
     bool has_fields; // all of them
     struct cs_buffer input;
-    bool has_input_ended;  // on the wire
-    bool is_input_closed;  // the call takes no more
-    size_t reserved_bytes; // for the large message that is arriving
-    size_t request_bytes;  // that the call holds
-    uint64_t awaited_ms;   // since when the client owes input; 0: it does not
-    uint64_t deadline_ms;  // 0: none
+    bool has_input_ended;     // on the wire
+    bool is_input_closed;     // the call takes no more
+    size_t reserved_bytes;    // for the large message that is arriving
+    struct share reservation; // the same, as its caller's share
+    size_t request_bytes;     // that the call holds
+    uint64_t awaited_ms;      // since when the client owes input; 0: it does not
+    uint64_t deadline_ms;     // 0: none
     // The call:
     uint64_t began_us;           // while the metrics count it as open; else 0
     bool is_json;                // or anything else but gRPC
@@ -230,18 +221,12 @@ static inline size_t state_session_bytes(bool is_tls)
     return SESSION_BYTES + (is_tls ? SESSION_TLS_BYTES : 0);
 }
 
-static inline void state_set_standing(struct grpc_session *session, uint64_t bytes)
-{
-    session->thread_state->standing_bytes +=
-        bytes - session->standing_bytes; // may wrap around
-    memory_count(MEMORY_CONNECTIONS, &session->standing_bytes, bytes);
-}
-
 /* A stranger's memory has its own limit, and must not displace the watches of others. */
 static inline void state_count_standing(struct grpc_session *session)
 {
     uint64_t bytes = state_session_bytes(session->is_tls) + session->open_ended_bytes;
-    state_set_standing(session, session->is_trusted ? bytes : 0);
+    memory_count(MEMORY_CONNECTIONS, &session->standing_bytes,
+                 session->is_trusted ? bytes : 0);
 }
 
 static inline void state_mark_dirty(struct grpc_session *session)

@@ -32,12 +32,10 @@ bool thread_state_init(struct thread_state *thread,
     *thread = (struct thread_state){.etcd = setup->etcd,
                                     .quotas = quotas,
                                     .poll = epoll_create1(EPOLL_CLOEXEC),
-                                    .handler = setup->handler,
-                                    .pooled_max = setup->requests_max};
+                                    .asking_max = setup->asking_max};
     // These events are edge-triggered, so each sets a flag that stays until its source is drained.
     thread->link = etcd_link_open(setup->etcd, thread->poll, &thread->may_have_responses);
-    thread->gateway = thread->handler->open(setup->handler_context, thread->poll,
-                                            &thread->has_gateway_event);
+    http_sessions_open(&thread->sessions, setup->fronts, thread->poll);
     mux_socket_init(&thread->mux, thread->poll, &thread->mux.may_have_input);
     TAILQ_INIT(&thread->ready);
     TAILQ_INIT(&thread->lasting);
@@ -50,7 +48,7 @@ bool thread_state_init(struct thread_state *thread,
 void thread_state_fini(struct thread_state *thread)
 {
     etcd_link_close(&thread->link);
-    thread->handler->close(thread->gateway);
+    http_sessions_close(&thread->sessions);
     mux_socket_fini(&thread->mux);
     if (thread->poll >= 0) {
         (void)close(thread->poll);
@@ -105,8 +103,7 @@ void thread_state_advance(struct thread_state *thread)
         (void)read_link(thread);
     }
     mux_socket_receive(&thread->mux);
-    (void)thread->handler->advance(thread->gateway, thread->has_gateway_event);
-    thread->has_gateway_event = false;
+    (void)http_sessions_advance(&thread->sessions);
     thread->has_released = false;
     // The waiting streams are older, so they go first. One that is queued again gets the next turn.
     move_streams(&thread->waiting, &thread->due);
@@ -133,9 +130,9 @@ void thread_state_advance(struct thread_state *thread)
 // link is read last.
 bool thread_state_has_work(struct thread_state *thread)
 {
-    return thread->handler->advance(thread->gateway, false) ||
-           thread->may_have_responses || read_link(thread) ||
-           thread->mux.may_have_input || !TAILQ_EMPTY(&thread->ready) ||
-           !TAILQ_EMPTY(&thread->lasting) || !TAILQ_EMPTY(&thread->dirty) ||
+    return http_sessions_advance(&thread->sessions) || thread->may_have_responses ||
+           read_link(thread) || thread->mux.may_have_input ||
+           !TAILQ_EMPTY(&thread->ready) || !TAILQ_EMPTY(&thread->lasting) ||
+           !TAILQ_EMPTY(&thread->dirty) ||
            (thread->has_released && !TAILQ_EMPTY(&thread->waiting));
 }

@@ -22,7 +22,7 @@ struct inproc_pending { // the sender's note about a request
     uint32_t *tickets;  // in the owner: the first of its pending tickets, or 0
     void (*callback)(void);
     void *context;
-    uint32_t operation; // enum op
+    enum op operation;
     // The valid message that the request was unpacked from, which the engine then gets; or empty.
     struct cs_view verbatim;
 };

@@ -1,4 +1,5 @@
 // admin.c - the small JSON endpoints under /-/.
+#include "base/extremes.h"
 #include "base/json.h"
 #include "base/limits/descriptors.h"
 #include "base/limits/memory.h"
@@ -10,14 +11,15 @@
 #include "protocol/wire/member_list.h"
 
 // For operations whose response is JSON already.
-static bool forward(struct exchange *exchange, uint32_t operation)
+static enum http_step forward(struct exchange *exchange, uint32_t operation)
 {
     struct response response;
-    if (!serve_query_node(exchange, operation, &response)) {
-        return false;
+    const enum http_step step = serve_query_node(exchange, operation, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     serve_put_body(exchange, CONTENT_JSON, response.result.value);
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 static struct json open_confirmation(struct exchange *exchange, const char *name)
@@ -28,7 +30,7 @@ static struct json open_confirmation(struct exchange *exchange, const char *name
     return json;
 }
 
-bool admin_serve_status(struct exchange *exchange)
+enum http_step admin_serve_status(struct exchange *exchange)
 {
     if (serve_check_start(exchange)) {
         return forward(exchange, OP_STATUS);
@@ -74,13 +76,33 @@ static void put_tags(struct json *json, const struct progress *progress)
     }
 }
 
+// Commands, also those of 0.11.0, recognize a client URL of etcd's API by this error with gRPC's code.
+static enum http_step refuse_live(struct exchange *exchange)
+{
+    enum { GRPC_NOT_FOUND = 5 };
+    struct json json = serve_open_json(exchange);
+    json_put_u64(&json, "code", GRPC_NOT_FOUND);
+    json_put_text(&json, "message",
+                  "this is a client URL of etcd's API: its check for liveness is /livez");
+    put_tags(&json, exchange->shared->progress);
+    (void)serve_close_json(exchange, &json);
+    exchange->reply.status = status_http(CS_NOT_FOUND);
+    return HTTP_STEP_DONE;
+}
+
 // A node is live if it is replaying its log, or if its engine responds at all.
-bool admin_serve_live(struct exchange *exchange)
+enum http_step admin_serve_live(struct exchange *exchange)
 {
     struct request request = {.command = {.op.number = OP_READY}};
     struct response response;
-    if (serve_check_start(exchange) && !serve_call(exchange, &request, &response)) {
-        return false;
+    if (exchange->request->is_etcd_port) {
+        return refuse_live(exchange);
+    }
+    const enum http_step step = serve_check_start(exchange)
+                                    ? serve_call(exchange, &request, &response)
+                                    : HTTP_STEP_DONE;
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     // The command line finds the client port of a URL by these addresses (cli/remote/url.h).
     const struct settings *settings = exchange->shared->settings;
@@ -101,27 +123,28 @@ bool admin_serve_live(struct exchange *exchange)
     return serve_close_json(exchange, &json);
 }
 
-bool admin_serve_ready(struct exchange *exchange)
+enum http_step admin_serve_ready(struct exchange *exchange)
 {
     struct response response;
     const struct progress *progress = exchange->shared->progress;
     // The engine tells its reason only to a token, and none exists yet. /-/live shows as much.
     if (settings_security(exchange->shared->settings) == SETTINGS_SECURE &&
         progress != nullptr && atomic_load(&progress->awaits_bootstrap)) {
-        return refuse(
-            &exchange->refusal, CS_STARTING,
+        return SERVE_FAIL(
+            exchange, CS_STARTING,
             "%s has no cluster, and waits for one or for consens bootstrap. Its log "
             "says what to check first",
             exchange->labels.node);
     }
-    if (!serve_query_node(exchange, OP_READY, &response)) {
-        return false;
+    const enum http_step step = serve_query_node(exchange, OP_READY, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     struct json json = open_confirmation(exchange, "ready");
     return serve_close_json(exchange, &json);
 }
 
-bool admin_serve_version(struct exchange *exchange)
+enum http_step admin_serve_version(struct exchange *exchange)
 {
     struct json json = serve_open_json(exchange);
     json_put_text(&json, "version", exchange->shared->version);
@@ -148,12 +171,13 @@ static bool edit_address(const void *context,
            local_address_replace_host(&local, is_used_port, text);
 }
 
-static bool serve_members(struct exchange *exchange)
+static enum http_step serve_members(struct exchange *exchange)
 {
     const struct settings_node *own = &exchange->shared->settings->own_written;
     struct response response;
-    if (!serve_query_node(exchange, OP_MEMBERS, &response)) {
-        return false;
+    const enum http_step step = serve_query_node(exchange, OP_MEMBERS, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     struct cs_view list = response.result.value;
     exchange->body.bytes = 0;
@@ -162,10 +186,10 @@ static bool serve_members(struct exchange *exchange)
         list = view_of_buffer(&exchange->body);
     }
     serve_put_body(exchange, CONTENT_JSON, list);
-    return true;
+    return HTTP_STEP_DONE;
 }
 
-bool admin_serve_report(struct exchange *exchange)
+enum http_step admin_serve_report(struct exchange *exchange)
 {
     uint32_t operation = exchange->route.operation;
     return operation == OP_MEMBERS ? serve_members(exchange)
@@ -173,23 +197,25 @@ bool admin_serve_report(struct exchange *exchange)
 }
 
 // The engine responds once the order is carried out. `field` gets the name of the node.
-static bool serve_order(struct exchange *exchange, const char *field, struct cs_view name)
+static enum http_step
+serve_order(struct exchange *exchange, const char *field, struct cs_view name)
 {
     struct request request = {
         .command.op = {.number = exchange->route.operation, .key = name}};
     struct response response;
-    if (!serve_call(exchange, &request, &response)) {
-        return false;
+    const enum http_step step = serve_call(exchange, &request, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     exchange->labels.leader = response.leader;
     if (response.result.status == CS_NOT_FOUND) {
-        return refuse(&exchange->refusal, CS_NOT_FOUND,
-                      "no member has this name: GET /-/members lists them");
+        return SERVE_FAIL(exchange, CS_NOT_FOUND,
+                          "no member has this name: GET /-/members lists them");
     }
     if (response.result.status != CS_OK) {
         exchange->refusal.status = response.result.status;
         refusal_take_detail(&exchange->refusal, response.detail);
-        return false;
+        return HTTP_STEP_FAILED;
     }
     struct json json = serve_open_json(exchange);
     json_put_string(&json, field, name);
@@ -197,12 +223,12 @@ static bool serve_order(struct exchange *exchange, const char *field, struct cs_
     return serve_close_json(exchange, &json);
 }
 
-bool admin_serve_leader(struct exchange *exchange)
+enum http_step admin_serve_leader(struct exchange *exchange)
 {
     return serve_order(exchange, "leader", exchange->options.to);
 }
 
-bool admin_serve_member(struct exchange *exchange)
+enum http_step admin_serve_member(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
     return serve_order(exchange, "member", view_of(route->key, route->key_bytes));
@@ -211,7 +237,7 @@ bool admin_serve_member(struct exchange *exchange)
 // Lists every limit that a user can reach. The names follow base/limits.h. The numbers of watches
 // and connections are those that memory and open files allow now, beside the other clients.
 // NOLINTNEXTLINE(readability-function-size): it is one table
-bool admin_serve_limits(struct exchange *exchange)
+enum http_step admin_serve_limits(struct exchange *exchange)
 {
     const struct settings *settings = exchange->shared->settings;
     const struct {
@@ -246,8 +272,9 @@ bool admin_serve_limits(struct exchange *exchange)
         {"read_bytes", LIMIT_READ_BYTES},
         {"number_bytes", LIMIT_NUMBER_BYTES},
         {"http_threads", settings->http_threads},
-        {"http_requests_with_wait", settings->http_threads},
-        {"http_queue_ms", LIMIT_HTTP_QUEUE_MS},
+        {"http_requests_with_wait",
+         smaller(descriptors_max(DESCRIPTORS_HTTP), LIMIT_REQUESTS_WAITING)},
+        {"http_queue_ms", 0}, // no request waits for its admission
         {"http_logins", LIMIT_HTTP_LOGINS},
         {"http_connections", descriptors_max(DESCRIPTORS_HTTP)},
         {"http_strangers", LIMIT_HTTP_STRANGERS},

@@ -35,7 +35,7 @@ static uint64_t digest_credential(const struct exchange *exchange)
     return digest_64(exchange->credential.data, exchange->credential.bytes, 0);
 }
 
-// Counts a check of a credential, which waits outside the pools. Passwords are slow to check, and
+// Counts a check of a credential, which waits without admission. Passwords are slow to check, and
 // have their own limit. False: too many wait already.
 static bool may_wait(struct exchange *exchange)
 {
@@ -50,8 +50,9 @@ static bool may_wait(struct exchange *exchange)
 }
 
 // The service may hold an unknown credential until it is sure that no such user was just added.
-// These calls are in no pool, so they stop waiting for that once there are many.
-static bool call_whoami(struct exchange *exchange, struct response *out_response)
+// These calls have no admission, so they stop waiting for that once there are many.
+static enum http_step call_whoami(struct exchange *exchange,
+                                  struct response *out_response)
 {
     struct request request = {.command = {.op.number = OP_WHOAMI}};
     uint64_t *timeout_ms = &exchange->options.request.timeout_ms;
@@ -62,12 +63,12 @@ static bool call_whoami(struct exchange *exchange, struct response *out_response
         *timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS;
     }
     exchange->is_in_whoami = true;
-    bool has_response = serve_call(exchange, &request, out_response);
-    if (!exchange->is_waiting) {
+    const enum http_step step = serve_call(exchange, &request, out_response);
+    if (step != HTTP_STEP_LATER) {
         auth_finish(exchange);
     }
     *timeout_ms = own_timeout_ms;
-    return has_response;
+    return step;
 }
 
 void auth_finish(struct exchange *exchange)
@@ -81,23 +82,25 @@ void auth_finish(struct exchange *exchange)
 }
 
 // If the caller is known, the exchange keeps its refusal.
-static bool verify(struct exchange *exchange)
+static enum http_step verify(struct exchange *exchange)
 {
     const struct refusal earlier = exchange->refusal;
     bool had_response = exchange->has_response;
     struct response response;
     exchange->refusal = (struct refusal){.must_close = earlier.must_close};
-    bool has_response = call_whoami(exchange, &response);
-    if (exchange->is_waiting) {
+    enum http_step step = call_whoami(exchange, &response);
+    if (step == HTTP_STEP_LATER) {
         exchange->refusal = earlier;
-        return false;
+        return step;
     }
     // After `auth disable`, a cluster without a secret forbids whoami, and nothing else.
-    if (!has_response ||
-        (response.result.status != CS_OK && response.result.status != CS_FORBIDDEN &&
-         !serve_refuse(exchange, &response))) {
+    if (step == HTTP_STEP_DONE && response.result.status != CS_OK &&
+        response.result.status != CS_FORBIDDEN) {
+        step = serve_refuse(exchange, &response);
+    }
+    if (step == HTTP_STEP_FAILED) {
         exchange->trust = TRUST_STRANGER;
-        return false;
+        return HTTP_STEP_FAILED;
     }
     exchange->trust = TRUST_KNOWN;
     exchange->refusal = earlier;
@@ -106,7 +109,7 @@ static bool verify(struct exchange *exchange)
     if (exchange->request->client->memo != nullptr) {
         *exchange->request->client->memo = digest_credential(exchange);
     }
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 // True if the request goes straight to the engine, and follows one of a known caller.
@@ -118,7 +121,7 @@ static bool is_ordinary(const struct exchange *exchange)
         (accepted == nullptr || *accepted != digest_credential(exchange))) {
         return false;
     }
-    return !request->is_stranger && !request->is_overdue && request->has_whole_body &&
+    return !request->is_stranger && !request->is_crowded && request->has_whole_body &&
            !exchange->is_refused && route_is_data(&exchange->route) &&
            exchange->route.operation != OP_WATCH &&
            exchange->options.request.wait_ms == 0;
@@ -191,7 +194,7 @@ static void warn_of_plain_token(struct exchange *exchange)
     }
 }
 
-bool auth_check_head(struct exchange *exchange)
+enum http_step auth_check_head(struct exchange *exchange)
 {
     const struct http_request *request = exchange->request;
     const struct caller anonymous = {.address = view_of_text(request->address),
@@ -204,28 +207,29 @@ bool auth_check_head(struct exchange *exchange)
     }
     // The server's refusal of a head is the same on every node.
     if (request->refusal != nullptr || is_health_check(exchange) || is_static(exchange)) {
-        return true;
+        return HTTP_STEP_DONE;
     }
     if (security == SETTINGS_OPEN && !has_accounts(exchange) && !exchange->is_in_whoami) {
         // Another node may have acknowledged `auth enable` already.
         (void)credential_read_account(request, &exchange->credential);
         exchange->trust = TRUST_KNOWN;
-        return true;
+        return HTTP_STEP_DONE;
     }
     struct refusal refusal = {.must_close = exchange->refusal.must_close};
     if (!find_credential(exchange, &refusal)) {
         exchange->refusal = refusal;
         exchange->trust = TRUST_STRANGER;
         maybe_log_refusal(exchange);
-        return false;
+        return HTTP_STEP_FAILED;
     }
     if (exchange->credential.kind == CREDENTIAL_NONE && !has_accounts(exchange) &&
         !exchange->is_in_whoami) {
         exchange->trust = TRUST_KNOWN;
-        return true;
+        return HTTP_STEP_DONE;
     }
     exchange->trust = TRUST_UNCHECKED;
-    return (is_ordinary(exchange) && !exchange->is_in_whoami) || verify(exchange);
+    return is_ordinary(exchange) && !exchange->is_in_whoami ? HTTP_STEP_DONE
+                                                            : verify(exchange);
 }
 
 bool auth_is_stranger(const struct exchange *exchange)
@@ -233,18 +237,20 @@ bool auth_is_stranger(const struct exchange *exchange)
     return exchange->trust == TRUST_STRANGER && needs_credential(exchange);
 }
 
-void auth_review_refusal(struct exchange *exchange)
+enum http_step auth_review_refusal(struct exchange *exchange)
 {
     struct refusal *refusal = &exchange->refusal;
-    if (exchange->trust == TRUST_UNCHECKED && status_http(refusal->status) < 500) {
-        (void)verify(exchange);
+    if (exchange->trust == TRUST_UNCHECKED && status_http(refusal->status) < 500 &&
+        verify(exchange) == HTTP_STEP_LATER) {
+        return HTTP_STEP_LATER;
     }
-    if (!exchange->is_waiting && refusal->status == CS_UNAUTHORIZED) {
+    if (refusal->status == CS_UNAUTHORIZED) {
         const struct refusal plain = *refusal;
         (void)refuse(refusal, CS_UNAUTHORIZED, "%s%s", refusal_detail(&plain),
                      security_of(exchange) == SETTINGS_OPEN ? HOW_TO_LOG_IN
                                                             : HOW_TO_SEND);
     }
+    return HTTP_STEP_FAILED;
 }
 
 void auth_review_reply(struct exchange *exchange)

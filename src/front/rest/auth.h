@@ -5,7 +5,7 @@
  * that check would come too late or not at all: for a connection's first request, before a slow
  * body, a long poll or a watch, and before a page or an error of the front itself. It also
  * asks before a password that is new to the connection, whose check may have to wait. While
- * `whoami` is pending, a function here sets exchange->is_waiting, and must be called again.
+ * `whoami` is pending, a function here returns HTTP_STEP_LATER, and must be called again.
  *
  * Thread: a worker.
  */
@@ -15,16 +15,16 @@
 #include "front/rest/serve.h"
 
 /*
- * Sets exchange->credential, trust and user, once the head has been examined. False: the caller is
+ * Sets exchange->credential, trust and user, once the head has been examined. FAILED: the caller is
  * refused, which replaces any earlier refusal.
  */
-bool auth_check_head(struct exchange *exchange);
+enum http_step auth_check_head(struct exchange *exchange);
 
 /* Whether the server must neither wait for the caller nor keep the connection. */
 bool auth_is_stranger(const struct exchange *exchange);
 
-/* Call before an error is sent. A stranger gets 401 instead of any other 4xx. */
-void auth_review_refusal(struct exchange *exchange);
+/* Call before an error is sent. A stranger gets 401 instead of any other 4xx. Never DONE. */
+enum http_step auth_review_refusal(struct exchange *exchange);
 
 /* Call last. Removes the labels that a stranger may not see, and marks the reply. */
 void auth_review_reply(struct exchange *exchange);

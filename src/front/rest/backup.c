@@ -14,8 +14,8 @@ enum {
     PART_TRIES = 3,     // while the engine is overloaded
 };
 
-// False: the engine does not respond.
-static bool await_snapshot(struct exchange *exchange, struct response *out)
+// It fails if the engine does not respond.
+static enum http_step await_snapshot(struct exchange *exchange, struct response *out)
 {
     struct request request = {.command = {.op.number = OP_SNAPSHOT},
                               .consistency = exchange->options.request.consistency};
@@ -24,27 +24,29 @@ static bool await_snapshot(struct exchange *exchange, struct response *out)
     do {
         uint64_t left_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 1;
         exchange->options.request.timeout_ms = left_ms < WAIT_MS ? left_ms : WAIT_MS;
-        if (!serve_call(exchange, &request, out)) {
-            return false;
+        const enum http_step step = serve_call(exchange, &request, out);
+        if (step != HTTP_STEP_DONE) {
+            return step;
         }
         // With a minimum revision, the next request continues the same backup.
         request.min_revision = out->revision > 0 ? 1 : 0;
         now_ms = clock_now_ms();
     } while (out->result.status == CS_TIMED_OUT && now_ms < deadline_ms);
-    return true;
+    return HTTP_STEP_DONE;
 }
 
-bool backup_serve(struct exchange *exchange)
+enum http_step backup_serve(struct exchange *exchange)
 {
     struct labels *labels = &exchange->labels;
     struct backup_download *backup = &exchange->backup;
     struct response response;
     const struct limit_claim claim = {RESOURCE_BACKUPS, .node = labels->node};
     if (backup->place.amount == 0 && !limit_take(&claim, &backup->place)) {
-        return refuse(&exchange->refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
+        return SERVE_FAIL(exchange, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
     }
-    if (!await_snapshot(exchange, &response)) {
-        return false;
+    const enum http_step step = await_snapshot(exchange, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     serve_label(exchange, &response);
     if (response.result.status != CS_OK) {
@@ -59,7 +61,7 @@ bool backup_serve(struct exchange *exchange)
     backup->offset = response.result.value.bytes;
     serve_put_body(exchange, CONTENT_VALUE, response.result.value);
     exchange->reply.more_bytes = response.snapshot_bytes - response.result.value.bytes;
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 enum http_step backup_read_more(struct exchange *exchange, struct cs_view *out_part)
@@ -69,7 +71,8 @@ enum http_step backup_read_more(struct exchange *exchange, struct cs_view *out_p
                               .offset = exchange->backup.offset};
     struct response response;
     exchange->options.request.timeout_ms = PART_MS;
-    while (serve_call(exchange, &request, &response)) {
+    enum http_step step = HTTP_STEP_DONE;
+    while ((step = serve_call(exchange, &request, &response)) == HTTP_STEP_DONE) {
         if (response.result.status == CS_OK) {
             *out_part = response.result.value;
             exchange->backup.offset += response.result.value.bytes;
@@ -77,10 +80,10 @@ enum http_step backup_read_more(struct exchange *exchange, struct cs_view *out_p
             return HTTP_STEP_DONE;
         }
         if (!response.is_retryable || ++exchange->backup.tries == PART_TRIES) {
-            break;
+            return HTTP_STEP_FAILED;
         }
     }
-    return exchange->is_waiting ? HTTP_STEP_LATER : HTTP_STEP_FAILED;
+    return step;
 }
 
 void backup_finish(struct exchange *exchange)

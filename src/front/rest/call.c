@@ -142,7 +142,7 @@ static void destroy(struct http_stream *stream)
     free(held);
 }
 
-static bool hold(struct exchange *exchange)
+static enum http_step hold(struct exchange *exchange)
 {
     const struct cs_view body = exchange->request->body;
     struct held_call *held = alloc_zeroed(1, sizeof *held + body.bytes);
@@ -161,7 +161,7 @@ static bool hold(struct exchange *exchange)
     held->message_bytes = body.bytes;
     (void)store_view(held->message, body);
     exchange->reply.stream = &held->stream;
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 /* ---- the request ---- */
@@ -189,22 +189,23 @@ static bool is_offered(const struct client_message *message)
            operation != OP_PROGRESS && operation != OP_SNAPSHOT;
 }
 
-bool call_serve(struct exchange *exchange)
+enum http_step call_serve(struct exchange *exchange)
 {
     struct client_message message;
     struct response response;
     const char *reason = nullptr;
     if (!exchange->call.is_open &&
         (!serve_check_start(exchange) || !check_destination(exchange))) {
-        return false;
+        return HTTP_STEP_FAILED;
     }
     if (!client_message_open(exchange->request->body, nullptr, &message, &reason)) {
-        return refuse(&exchange->refusal, CS_MALFORMED, "%s", reason);
+        return SERVE_FAIL(exchange, CS_MALFORMED, "%s", reason);
     }
     if (!is_offered(&message)) {
-        return refuse(&exchange->refusal, CS_MALFORMED,
-                      "/-/call takes one request, but neither cancel, progress, snapshot "
-                      "nor the option etcd");
+        return SERVE_FAIL(
+            exchange, CS_MALFORMED,
+            "/-/call takes one request, but neither cancel, progress, snapshot "
+            "nor the option etcd");
     }
     struct request *request = client_message_take(&message);
     const uint64_t id = request->ticket;
@@ -213,15 +214,15 @@ bool call_serve(struct exchange *exchange)
     }
     exchange->call.verbatim = exchange->request->body;
     exchange->options.request.timeout_ms = request->timeout_ms;
-    const bool has_response = serve_call(exchange, request, &response);
+    const enum http_step step = serve_call(exchange, request, &response);
     exchange->call.verbatim = view_of(nullptr, 0);
-    if (!has_response) {
-        return false;
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     exchange->body.bytes = 0;
     put_frame(&exchange->body, id, response, exchange->call.packed);
     serve_put_body(exchange, CONTENT_VALUE, view_of_buffer(&exchange->body));
     // Behind a load balancer, only a new connection reaches another node (H4).
     exchange->reply.must_close = atomic_load(&exchange->shared->progress->is_cut_off);
-    return true;
+    return HTTP_STEP_DONE;
 }

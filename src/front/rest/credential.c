@@ -228,14 +228,13 @@ static bool read_account(const struct source *source, struct credential *out)
     if (count != 1 || is_ours(value)) {
         return false;
     }
-    if (!text_take_prefix(&value, "Bearer ")) {
-        return read_password(value, out);
-    }
+    // etcd's clients send a login token without a scheme.
+    const bool is_bearer = text_take_prefix(&value, "Bearer ");
     bool is_login = view_begins_with(text_trim(value), view_of_text(LOGIN_PREFIX));
     if (is_login) {
         credential_set_login(text_trim(value), out);
     }
-    return is_login;
+    return is_login || (!is_bearer && read_password(value, out));
 }
 
 bool credential_read_account(const struct http_request *request, struct credential *out)

@@ -78,26 +78,28 @@ static void put_body(struct exchange *exchange, const struct response *response)
     (void)serve_close_json(exchange, &json);
 }
 
-bool json_form_serve(struct exchange *exchange)
+enum http_step json_form_serve(struct exchange *exchange)
 {
     if (!exchange->has_arguments && !read_arguments(exchange)) {
-        return false;
+        return HTTP_STEP_FAILED;
     }
     exchange->has_arguments = true;
     struct request request = serve_request_of(exchange);
     struct response response;
     request.wants_users = exchange->route.operation == OP_LIST;
-    if (!(op_is_write(exchange->route.operation)
-              ? write_call(exchange, &request, &response)
-              : read_call(exchange, &request, &response))) {
-        return false;
+    const enum http_step step = op_is_write(exchange->route.operation)
+                                    ? write_call(exchange, &request, &response)
+                                    : read_call(exchange, &request, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     if (exchange->route.lock == ROUTE_TAKES_LOCK && response.is_gone) {
         exchange->labels.created_revision = 0;
-        return refuse(&exchange->refusal, CS_PRECONDITION,
-                      "an earlier request with this idempotency key acquired the lock, "
-                      "which has since ended: use a new idempotency key");
+        return SERVE_FAIL(
+            exchange, CS_PRECONDITION,
+            "an earlier request with this idempotency key acquired the lock, "
+            "which has since ended: use a new idempotency key");
     }
     put_body(exchange, &response);
-    return true;
+    return HTTP_STEP_DONE;
 }

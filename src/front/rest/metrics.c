@@ -43,7 +43,7 @@ static void write_clients(struct cs_buffer *out)
 }
 
 // Omits metrics that the system or a starting engine cannot provide.
-static bool write_all(struct exchange *exchange)
+static enum http_step write_all(struct exchange *exchange)
 {
     struct rest *shared = exchange->shared;
     struct cs_buffer *out = &exchange->body;
@@ -51,10 +51,12 @@ static bool write_all(struct exchange *exchange)
     out->bytes = 0;
     if (!serve_check_start(exchange)) {
         metric_write_gauge(out, "consens_ready", "0 while this node reads its log.", 0);
-    } else if (serve_query_node(exchange, OP_METRICS, &response)) {
-        buffer_append(out, response.result.value.data, response.result.value.bytes);
     } else {
-        return false;
+        const enum http_step step = serve_query_node(exchange, OP_METRICS, &response);
+        if (step != HTTP_STEP_DONE) {
+            return step;
+        }
+        buffer_append(out, response.result.value.data, response.result.value.bytes);
     }
     write_version(out, shared);
     write_refusals(out, shared);
@@ -66,15 +68,16 @@ static bool write_all(struct exchange *exchange)
                        atomic_load(&shared->progress->grpc_streams));
     write_clients(out);
     process_metrics_write(out, shared->started_s);
-    return true;
+    return HTTP_STEP_DONE;
 }
 
-bool metrics_serve(struct exchange *exchange)
+enum http_step metrics_serve(struct exchange *exchange)
 {
     struct rest_session *session = exchange->session;
     if (exchange->disk_usage == nullptr) {
-        if (!write_all(exchange)) {
-            return false;
+        const enum http_step step = write_all(exchange);
+        if (step != HTTP_STEP_DONE) {
+            return step;
         }
         exchange->disk_usage =
             disk_usage_start(exchange->shared->settings->data_directory, session->poll,
@@ -83,9 +86,8 @@ bool metrics_serve(struct exchange *exchange)
     if (exchange->disk_usage != nullptr &&
         !disk_usage_take(exchange->disk_usage, &exchange->body)) {
         session->surveying = exchange;
-        exchange->is_waiting = true;
-        return false;
+        return HTTP_STEP_LATER;
     }
     serve_put_body(exchange, CONTENT_METRICS, view_of_buffer(&exchange->body));
-    return true;
+    return HTTP_STEP_DONE;
 }

@@ -5,7 +5,7 @@
 #include "front/rest/paths.h"
 #include "protocol/wire/response_json.h"
 
-bool read_serve_key(struct exchange *exchange)
+enum http_step read_serve_key(struct exchange *exchange)
 {
     struct request request = serve_request_of(exchange);
     struct response response;
@@ -18,8 +18,9 @@ bool read_serve_key(struct exchange *exchange)
     if (if_match->count > 0) {
         request.wait_ms = 0; // a key never returns to an old revision
     }
-    if (!serve_call(exchange, &request, &response)) {
-        return false;
+    const enum http_step step = serve_call(exchange, &request, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     serve_label(exchange, &response);
     if (response_is_result(response.result.status) && if_match->are_given &&
@@ -34,35 +35,37 @@ bool read_serve_key(struct exchange *exchange)
     } else {
         serve_put_body(exchange, CONTENT_VALUE, response.result.value);
     }
-    return true;
+    return HTTP_STEP_DONE;
 }
 
-bool read_serve_waiters(struct exchange *exchange)
+enum http_step read_serve_waiters(struct exchange *exchange)
 {
     struct request request = serve_request_of(exchange);
     struct response response;
-    if (!serve_call(exchange, &request, &response)) {
-        return false;
+    const enum http_step step = serve_call(exchange, &request, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     if (response.result.status != CS_OK) {
         return serve_refuse(exchange, &response);
     }
     serve_put_body(exchange, CONTENT_JSON, response.result.value);
-    return true;
+    return HTTP_STEP_DONE;
 }
 
-bool read_call(struct exchange *exchange,
-               struct request *request,
-               struct response *out_response)
+enum http_step read_call(struct exchange *exchange,
+                         struct request *request,
+                         struct response *out_response)
 {
-    if (!serve_call(exchange, request, out_response)) {
-        return false;
+    const enum http_step step = serve_call(exchange, request, out_response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     enum cs_status status = out_response->result.status;
     serve_label(exchange, out_response);
-    return status == CS_OK ||
-           (status == CS_NOT_MODIFIED && request->has_unless_revision) ||
-           serve_refuse(exchange, out_response);
+    return status == CS_OK || (status == CS_NOT_MODIFIED && request->has_unless_revision)
+               ? HTTP_STEP_DONE
+               : serve_refuse(exchange, out_response);
 }
 
 static struct cs_view find_last_key(struct cs_view items)
@@ -76,7 +79,7 @@ static struct cs_view find_last_key(struct cs_view items)
 }
 
 // Counts the items of a list. Groups of keys take a call for each page.
-static bool count_items(struct exchange *exchange, struct request *request)
+static enum http_step count_items(struct exchange *exchange, struct request *request)
 {
     struct options *options = &exchange->options;
     uint64_t deadline_ms = serve_deadline(exchange);
@@ -86,8 +89,9 @@ static bool count_items(struct exchange *exchange, struct request *request)
     listing->counts = listing->delimiter == 0 && !options->has_limit;
     listing->limit = listing->counts ? 1 : listing->limit;
     do {
-        if (!read_call(exchange, request, &response)) {
-            return false;
+        const enum http_step step = read_call(exchange, request, &response);
+        if (step != HTTP_STEP_DONE) {
+            return step;
         }
         exchange->labels.count +=
             listing->counts ? response.result.count : response.list_count;
@@ -102,17 +106,18 @@ static bool count_items(struct exchange *exchange, struct request *request)
     } while (response.has_more && !options->has_limit && !listing->counts);
     exchange->labels.has_count = true;
     serve_put_body(exchange, CONTENT_NONE, view_of(nullptr, 0));
-    return true;
+    return HTTP_STEP_DONE;
 }
 
-static bool count_keys(struct exchange *exchange, struct request *request)
+static enum http_step count_keys(struct exchange *exchange, struct request *request)
 {
     struct cs_buffer *body = &exchange->body;
     struct response response;
     request->command.op.listing.keys_only = true;
     request->command.op.listing.limit = 1;
-    if (!read_call(exchange, request, &response)) {
-        return false;
+    const enum http_step step = read_call(exchange, request, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     exchange->labels.has_count = true;
     exchange->labels.count = response.result.count;
@@ -120,7 +125,7 @@ static bool count_keys(struct exchange *exchange, struct request *request)
     text_append_u64(body, response.result.count);
     text_append(body, "\n");
     serve_put_body(exchange, CONTENT_TEXT, view_of_buffer(body));
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 static bool is_for_one_page(struct cs_view option)
@@ -215,16 +220,16 @@ static bool read_after(struct exchange *exchange, struct operation *list)
                   "path without encoding it again");
 }
 
-bool read_serve_list(struct exchange *exchange)
+enum http_step read_serve_list(struct exchange *exchange)
 {
     enum accept_type type = accept_choose_list(&exchange->head.accept);
     struct response response;
     if (!serve_add_prefix(exchange)) {
-        return false;
+        return HTTP_STEP_FAILED;
     }
     struct request request = serve_request_of(exchange);
     if (!read_after(exchange, &request.command.op)) {
-        return false;
+        return HTTP_STEP_FAILED;
     }
     request.command.op.listing.keys_only =
         type == ACCEPT_TEXT || exchange->request->is_head;
@@ -236,12 +241,13 @@ bool read_serve_list(struct exchange *exchange)
     if (exchange->request->is_head) {
         return count_items(exchange, &request);
     }
-    if (!read_call(exchange, &request, &response)) {
-        return false;
+    const enum http_step step = read_call(exchange, &request, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     if (response.has_more) {
         link_next_page(exchange, &response);
     }
     put_items(exchange, type, response.result.value);
-    return true;
+    return HTTP_STEP_DONE;
 }

@@ -72,23 +72,22 @@ static enum http_step plan(void *state, struct http_plan *out)
 {
     struct exchange *exchange = state;
     const struct route *route = &exchange->route;
-    bool is_allowed = rest_session_resume(exchange) && auth_check_head(exchange);
-    if (exchange->is_waiting) {
-        return HTTP_STEP_LATER;
+    const enum http_step step =
+        rest_session_resume(exchange) ? auth_check_head(exchange) : HTTP_STEP_LATER;
+    if (step == HTTP_STEP_LATER) {
+        return step;
     }
-    if (!is_allowed || exchange->is_refused) {
+    if (step == HTTP_STEP_FAILED || exchange->is_refused) {
         exchange->is_refused = true;
         return HTTP_STEP_FAILED;
     }
     out->is_stranger = auth_is_stranger(exchange);
-    out->is_write =
-        op_is_write(route->operation) || exchange->options.request.undoing.is_confirmed;
     out->user = exchange->user;
     // The other requests never wait for the cluster.
     if (op_row_of(route->operation)->kind != OP_IS_LOCAL || route->kind == ROUTE_CALL ||
         route->kind == ROUTE_KEY) {
-        out->pool = exchange->options.request.wait_ms > 0 ? HTTP_POOL_LONG_POLL
-                                                          : HTTP_POOL_REGULAR;
+        out->wait =
+            exchange->options.request.wait_ms > 0 ? HTTP_WAITS_LONG : HTTP_WAITS_BRIEFLY;
     }
     if (route->kind == ROUTE_JSON) {
         out->body_name = "JSON body";
@@ -113,7 +112,7 @@ static enum http_step plan(void *state, struct http_plan *out)
     return HTTP_STEP_DONE;
 }
 
-static bool dispatch(struct exchange *exchange)
+static enum http_step dispatch(struct exchange *exchange)
 {
     uint32_t operation = exchange->route.operation;
     switch (exchange->route.kind) {
@@ -164,7 +163,7 @@ static bool dispatch(struct exchange *exchange)
     }
     exchange->labels.allow = exchange->route.allow;
     serve_put_body(exchange, CONTENT_TEXT, view_of(nullptr, 0));
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 static void put_error(struct exchange *exchange)
@@ -198,16 +197,15 @@ static const struct http_reply *respond(void *state)
         exchange->refusal = *exchange->request->refusal;
         exchange->is_refused = true;
     }
-    if (!exchange->is_refused && !dispatch(exchange)) {
-        exchange->is_refused = !exchange->is_waiting;
+    enum http_step step = exchange->is_refused ? HTTP_STEP_FAILED : dispatch(exchange);
+    if (step == HTTP_STEP_FAILED) {
+        exchange->is_refused = true;
+        step = auth_review_refusal(exchange);
     }
-    if (exchange->is_refused) {
-        auth_review_refusal(exchange);
-    }
-    if (exchange->is_waiting) {
+    if (step == HTTP_STEP_LATER) {
         return nullptr;
     }
-    if (exchange->is_refused) {
+    if (step == HTTP_STEP_FAILED) {
         // Behind a load balancer, only a new connection reaches another node (H4).
         exchange->refusal.must_close |=
             exchange->refusal.status == CS_NO_LEADER &&
@@ -235,6 +233,7 @@ static void finish(void *state)
 }
 
 const struct http_handler rest_handler = {
+    .exchange_bytes = sizeof(struct exchange),
     .open = rest_session_open,
     .advance = rest_session_advance,
     .close = rest_session_close,

@@ -180,8 +180,7 @@ bool rest_session_resume(struct exchange *exchange)
         receive_all(exchange->session); // the engine responds before the server stops
         maybe_abandon(exchange);
     }
-    exchange->is_waiting = call->ticket != 0;
-    return !exchange->is_waiting;
+    return call->ticket == 0;
 }
 
 void rest_session_end(struct exchange *exchange)

@@ -49,8 +49,8 @@ enum route_lock { // of ROUTE_JSON
 struct route {
     enum route_kind kind;
     enum route_lock lock;
-    const char *allow;  // the methods of this path
-    uint32_t operation; // enum op; OP_STATUS if the front responds without a request
+    const char *allow;         // the methods of this path
+    enum op operation;         // OP_STATUS if the front responds without a request
     const struct asset *asset; // of ROUTE_ASSET
     size_t key_bytes; // ROUTE_KEY: 1..LIMIT_KEY_BYTES; ROUTE_PREFIX: 0 for all keys
     uint8_t key[LIMIT_KEY_BYTES];

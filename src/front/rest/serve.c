@@ -85,20 +85,23 @@ static bool refuse_stopping(struct exchange *exchange)
                   "%s is shutting down; use another node", exchange->labels.node);
 }
 
-// False: the request is a write, and its client has disconnected or may have.
-static bool check_client(struct exchange *exchange, const struct request *request)
+// A write waits while its client may have disconnected, and fails once it has.
+static enum http_step check_client(struct exchange *exchange,
+                                   const struct request *request)
 {
     struct http_client *client = exchange->request->client;
     if (!request_needs_client(request)) {
-        return true;
+        return HTTP_STEP_DONE;
     }
     enum http_presence presence = client->check(client, request->wait_ms > 0);
     if (presence == HTTP_PRESENT || !op_is_write(request->command.op.number)) {
-        return true;
+        return HTTP_STEP_DONE;
     }
-    exchange->is_waiting = presence == HTTP_UNSURE;
-    return !exchange->is_waiting &&
-           refuse_and_close(&exchange->refusal, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
+    if (presence == HTTP_UNSURE) {
+        return HTTP_STEP_LATER;
+    }
+    exchange->refusal.must_close = true;
+    return SERVE_FAIL(exchange, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
 }
 
 // The engine responds in time even without a quorum. Silence means that this node is stopping, or
@@ -124,27 +127,26 @@ static bool refuse_timeout(struct exchange *exchange, uint32_t operation)
     return refuse(refusal, CS_TIMED_OUT, SERVE_TIMED_OUT);
 }
 
-static void begin_call(struct exchange *exchange, struct request *request)
+static enum http_step begin_call(struct exchange *exchange, struct request *request)
 {
     if (!serve_check_start(exchange)) {
-        return;
+        return HTTP_STEP_FAILED;
     }
     // The engine may end before it has refused the write, whose outcome would then be unknown.
     if (op_has_effect(request->command.op.number) &&
         atomic_load(&exchange->shared->progress->is_ending)) {
         (void)refuse_stopping(exchange);
-        return;
+        return HTTP_STEP_FAILED;
     }
     request->timeout_ms = exchange->options.request.timeout_ms;
     request->wants_leader = true;
-    if (exchange->request->no_wait != nullptr && request->wait_ms > 0) {
-        request->wait_ms = 1; // it still may not pass those that wait for its key
-    }
     request->caller = credential_caller(&exchange->credential);
     request->caller.asks_name = exchange->is_in_whoami;
-    if (check_client(exchange, request)) {
-        exchange->is_waiting = rest_session_send(exchange, request);
+    const enum http_step step = check_client(exchange, request);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
+    return rest_session_send(exchange, request) ? HTTP_STEP_LATER : HTTP_STEP_FAILED;
 }
 
 static bool end_call(struct exchange *exchange, uint32_t operation)
@@ -154,8 +156,8 @@ static bool end_call(struct exchange *exchange, uint32_t operation)
     bool may_be_applied = op_is_write(operation) &&
                           (!call->has_response ||
                            status_applied(call->response.result.status) != CS_APPLIED_NO);
-    if (exchange->request->distrust != nullptr && !may_be_applied) {
-        exchange->refusal = *exchange->request->distrust;
+    if (exchange->request->cancellation != nullptr && !may_be_applied) {
+        exchange->refusal = *exchange->request->cancellation;
         exchange->trust = TRUST_STRANGER;
         return false;
     }
@@ -166,31 +168,28 @@ static bool end_call(struct exchange *exchange, uint32_t operation)
 // The engine ends a waiting request when users change, though its credential may still be good. A
 // 401 is final for HTTP clients, so the request is sent again, for the rest of its wait. It may
 // then run as another user, who does not have its idempotency key.
-static bool maybe_call_again(struct exchange *exchange, struct request *request)
+static enum http_step call_again(struct exchange *exchange, struct request *request)
 {
     const struct rest_call *call = &exchange->call;
-    if (!response_asks_for_credential(&call->response) ||
-        request->command.once.bytes > 0) {
-        return false;
-    }
     uint64_t late_ms = clock_now_ms() + exchange->options.request.timeout_ms;
     request->wait_ms =
         smaller(request->wait_ms, larger(call->deadline_ms, late_ms + 1) - late_ms);
-    begin_call(exchange, request);
-    return true;
+    return begin_call(exchange, request);
 }
 
-bool serve_call(struct exchange *exchange,
-                struct request *request,
-                struct response *out_response)
+enum http_step serve_call(struct exchange *exchange,
+                          struct request *request,
+                          struct response *out_response)
 {
     if (!exchange->call.is_open) {
-        begin_call(exchange, request);
-        return false;
+        return begin_call(exchange, request);
     }
-    if (!end_call(exchange, request->command.op.number) ||
-        maybe_call_again(exchange, request)) {
-        return false;
+    if (!end_call(exchange, request->command.op.number)) {
+        return HTTP_STEP_FAILED;
+    }
+    if (response_asks_for_credential(&exchange->call.response) &&
+        request->command.once.bytes == 0) {
+        return call_again(exchange, request);
     }
     *out_response = exchange->call.response;
     enum cs_status status = out_response->result.status;
@@ -199,11 +198,7 @@ bool serve_call(struct exchange *exchange,
     } else if (exchange->trust == TRUST_UNCHECKED && response_proves_credential(status)) {
         exchange->trust = TRUST_KNOWN;
     }
-    if (exchange->request->no_wait != nullptr && status == CS_PRECONDITION) {
-        exchange->refusal = *exchange->request->no_wait;
-        return false;
-    }
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 uint64_t serve_deadline(struct exchange *exchange)
@@ -254,25 +249,25 @@ struct json serve_open_json(struct exchange *exchange)
     return json_open_line(&exchange->body);
 }
 
-bool serve_close_json(struct exchange *exchange, struct json *json)
+enum http_step serve_close_json(struct exchange *exchange, struct json *json)
 {
     json_close_line(json);
     serve_put_body(exchange, CONTENT_JSON, view_of_buffer(json->out));
-    return true;
+    return HTTP_STEP_DONE;
 }
 
-bool serve_refuse_condition(struct exchange *exchange, uint64_t item_revision)
+enum http_step serve_refuse_condition(struct exchange *exchange, uint64_t item_revision)
 {
     if (item_revision == 0) {
-        return refuse(&exchange->refusal, CS_PRECONDITION,
-                      "the condition does not hold: the key does not exist");
+        return SERVE_FAIL(exchange, CS_PRECONDITION,
+                          "the condition does not hold: the key does not exist");
     }
-    return refuse(&exchange->refusal, CS_PRECONDITION,
-                  "the condition does not hold: the key exists, at revision %llu",
-                  (unsigned long long)item_revision);
+    return SERVE_FAIL(exchange, CS_PRECONDITION,
+                      "the condition does not hold: the key exists, at revision %llu",
+                      (unsigned long long)item_revision);
 }
 
-bool serve_refuse(struct exchange *exchange, const struct response *response)
+enum http_step serve_refuse(struct exchange *exchange, const struct response *response)
 {
     bool is_explained =
         response->detail.bytes > 0 &&
@@ -282,21 +277,23 @@ bool serve_refuse(struct exchange *exchange, const struct response *response)
     }
     exchange->refusal.status = response->result.status;
     refusal_take_detail(&exchange->refusal, response->detail);
-    return false;
+    return HTTP_STEP_FAILED;
 }
 
-bool serve_query_node(struct exchange *exchange,
-                      uint32_t operation,
-                      struct response *out_response)
+enum http_step serve_query_node(struct exchange *exchange,
+                                uint32_t operation,
+                                struct response *out_response)
 {
     struct request request = {.command = {.op.number = operation}};
     if (op_takes(operation, TAKES_VALUE)) {
         request.command.op.value = exchange->request->body;
     }
-    if (!serve_call(exchange, &request, out_response)) {
-        return false;
+    const enum http_step step = serve_call(exchange, &request, out_response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     serve_label(exchange, out_response);
     exchange->labels.consistency = LABEL_NONE;
-    return out_response->result.status == CS_OK || serve_refuse(exchange, out_response);
+    return out_response->result.status == CS_OK ? HTTP_STEP_DONE
+                                                : serve_refuse(exchange, out_response);
 }

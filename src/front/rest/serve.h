@@ -1,7 +1,7 @@
 /*
  * serve.h - the state of a request, and the steps that all endpoints share: calling the engine,
- * labelling the reply, and reporting errors. A function that returns false has set
- * exchange->refusal, or else exchange->is_waiting.
+ * labelling the reply, and reporting errors. A function that returns false or HTTP_STEP_FAILED has set
+ * exchange->refusal.
  *
  * Thread: a worker.
  */
@@ -69,7 +69,6 @@ struct exchange { // one request and its reply
     struct cs_view failed; // the failed conditions of a txn, as JSON
     bool is_refused;       // by its endpoint, or before it
     bool has_response;     // from the engine
-    bool is_waiting;       // the current step must run again later
     bool is_in_whoami;
     bool is_login; // then it does not count in rest.whoami_count
     bool has_added_prefix;
@@ -110,37 +109,40 @@ struct request serve_request_of(const struct exchange *exchange);
 bool serve_check_start(struct exchange *exchange);
 
 /*
- * Calls the engine as the exchange's caller. True: it responded, possibly with an error. The
+ * Calls the engine as the exchange's caller. DONE: it responded, possibly with an error. The
  * response's views are valid until the next call.
  *
- * At first it only sends the request, sets `is_waiting` and returns false. The endpoint later runs
+ * At first it only sends the request, and returns LATER. The endpoint later runs
  * again from its start, and its first call then yields the outcome, without sending anything. So
  * an endpoint keeps in the exchange what it must not do twice.
  */
-bool serve_call(struct exchange *exchange,
-                struct request *request,
-                struct response *out_response);
+enum http_step serve_call(struct exchange *exchange,
+                          struct request *request,
+                          struct response *out_response);
 
 /* The end of the request's timeout, for an endpoint that makes several calls. */
 uint64_t serve_deadline(struct exchange *exchange);
 
-/* Calls an operation that describes the node. False also if the response is an error. */
-bool serve_query_node(struct exchange *exchange,
-                      uint32_t operation,
-                      struct response *out_response);
+/* Calls an operation that describes the node. It fails also if the response is an error. */
+enum http_step serve_query_node(struct exchange *exchange,
+                                uint32_t operation,
+                                struct response *out_response);
 
 /* Copies the leader and the revisions from a response to the response's labels. */
 void serve_label(struct exchange *exchange, const struct response *response);
 
 /* Makes the reply a 200. `body` must stay valid until it is sent. */
 void serve_put_body(struct exchange *exchange, enum content content, struct cs_view body);
-/* The same for a JSON object, which the caller fills between these two. The second returns true. */
+/* The same for a JSON object, which the caller fills between these two. The second returns DONE. */
 struct json serve_open_json(struct exchange *exchange);
-bool serve_close_json(struct exchange *exchange, struct json *json);
+enum http_step serve_close_json(struct exchange *exchange, struct json *json);
 
-/* Turns the engine's error into the refusal. Returns false, as does the next function. */
-bool serve_refuse(struct exchange *exchange, const struct response *response);
+/* Turns the engine's error into the refusal. Returns FAILED, as do the next two. */
+enum http_step serve_refuse(struct exchange *exchange, const struct response *response);
 /* 412, for a key at this revision; 0: the key does not exist. */
-bool serve_refuse_condition(struct exchange *exchange, uint64_t item_revision);
+enum http_step serve_refuse_condition(struct exchange *exchange, uint64_t item_revision);
+/* Takes the status and the message of refuse(). */
+#define SERVE_FAIL(exchange, ...)                                                        \
+    ((void)refuse(&(exchange)->refusal, __VA_ARGS__), (enum http_step)HTTP_STEP_FAILED)
 
 #endif

@@ -47,26 +47,28 @@ static struct token generate(struct keyring *keyring)
     return token;
 }
 
-static bool
+static enum http_step
 submit(struct exchange *exchange, struct request *request, enum cs_status *out_status)
 {
     struct response response;
-    if (!serve_call(exchange, request, &response)) {
-        return false;
+    const enum http_step step = serve_call(exchange, request, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     serve_label(exchange, &response);
     *out_status = response.result.status;
-    return response.applied == CS_APPLIED_YES || serve_refuse(exchange, &response);
+    return response.applied == CS_APPLIED_YES ? HTTP_STEP_DONE
+                                              : serve_refuse(exchange, &response);
 }
 
 // The same request again would have another secret, and fail if the name is taken.
-static bool explain_unknown(struct refusal *refusal)
+static enum http_step explain_unknown(struct exchange *exchange)
 {
-    return refusal->status == CS_UNKNOWN &&
-           refuse(refusal, CS_UNKNOWN,
-                  "the token may or may not have been created, and its secret is lost: "
-                  "send the request again; if the name then exists (412), DELETE it and "
-                  "send the request once more");
+    return SERVE_FAIL(
+        exchange, CS_UNKNOWN,
+        "the token may or may not have been created, and its secret is lost: "
+        "send the request again; if the name then exists (412), DELETE it and "
+        "send the request once more");
 }
 
 static void
@@ -135,17 +137,20 @@ static bool pack_user(struct exchange *exchange, struct cs_view name)
     return true;
 }
 
-bool tokens_serve_add(struct exchange *exchange)
+enum http_step tokens_serve_add(struct exchange *exchange)
 {
     struct request request = serve_request_of(exchange);
     struct cs_view name = request.command.op.key;
     if (!exchange->call.is_open && !pack_user(exchange, name)) {
-        return false;
+        return HTTP_STEP_FAILED;
     }
     request.command.op.value = view_of_buffer(&exchange->notes);
     enum cs_status status = CS_OK;
-    if (!submit(exchange, &request, &status)) {
-        return !exchange->is_declared && explain_unknown(&exchange->refusal);
+    const enum http_step step = submit(exchange, &request, &status);
+    if (step != HTTP_STEP_DONE) {
+        return !exchange->is_declared && exchange->refusal.status == CS_UNKNOWN
+                   ? explain_unknown(exchange)
+                   : step;
     }
     if (exchange->is_declared) {
         put_outcome(exchange, status);
@@ -153,7 +158,7 @@ bool tokens_serve_add(struct exchange *exchange)
         put_token(exchange, name, &exchange->token);
     }
     OPENSSL_cleanse(&exchange->token, sizeof exchange->token);
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 // Leaves the value of token_set in the notes.
@@ -179,23 +184,25 @@ static bool pack_change(struct exchange *exchange, struct operation operation)
 }
 
 /* Changes, removes or confirms a token. */
-bool tokens_serve_change(struct exchange *exchange)
+enum http_step tokens_serve_change(struct exchange *exchange)
 {
     struct request request = serve_request_of(exchange);
     if (request.command.op.number == OP_TOKEN_SET) {
         if (!exchange->call.is_open && !pack_change(exchange, request.command.op)) {
-            return false;
+            return HTTP_STEP_FAILED;
         }
         request.command.op.value = view_of_buffer(&exchange->notes);
     } else if (!check_name(exchange, request.command.op.key)) {
-        return false;
+        return HTTP_STEP_FAILED;
     }
     enum cs_status status = CS_OK;
-    if (!submit(exchange, &request, &status)) {
-        return exchange->refusal.status == CS_NOT_FOUND &&
-               refuse(&exchange->refusal, CS_NOT_FOUND,
-                      "no token has this name: GET /-/tokens lists them");
+    const enum http_step step = submit(exchange, &request, &status);
+    if (step != HTTP_STEP_DONE) {
+        return exchange->refusal.status == CS_NOT_FOUND
+                   ? SERVE_FAIL(exchange, CS_NOT_FOUND,
+                                "no token has this name: GET /-/tokens lists them")
+                   : step;
     }
     put_outcome(exchange, status);
-    return true;
+    return HTTP_STEP_DONE;
 }

@@ -162,7 +162,8 @@ static void name_failed(struct exchange *exchange,
     exchange->failed = view_of_buffer(notes);
 }
 
-static bool serve_in(struct exchange *exchange, struct branches_storage *storage)
+static enum http_step serve_in(struct exchange *exchange,
+                               struct branches_storage *storage)
 {
     struct request request = serve_request_of(exchange);
     struct response response;
@@ -173,14 +174,15 @@ static bool serve_in(struct exchange *exchange, struct branches_storage *storage
     if (!is_read && !in_json_read(exchange->request->body, &exchange->notes, reason)) {
         exchange->refusal.status = CS_MALFORMED;
         refusal_take_detail(&exchange->refusal, view_of_text(reason));
-        return false;
+        return HTTP_STEP_FAILED;
     }
     request.command.branches = view_of_buffer(&exchange->notes);
     // An invalid transaction is forwarded, too: the client port rejects it, as for any client.
     bool is_valid = txn_unpack(request.command.branches, storage, &branches, reason);
     request.is_lock_txn = is_valid && txn_takes_lock(&branches);
-    if (!serve_call(exchange, &request, &response)) {
-        return false;
+    const enum http_step step = serve_call(exchange, &request, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     serve_label(exchange, &response);
     if (is_valid && response.result.status == CS_PRECONDITION) {
@@ -192,13 +194,13 @@ static bool serve_in(struct exchange *exchange, struct branches_storage *storage
     put_results(exchange,
                 is_valid ? find_operations(&branches, response.branch) : nullptr,
                 &response);
-    return true;
+    return HTTP_STEP_DONE;
 }
 
-bool txn_serve(struct exchange *exchange)
+enum http_step txn_serve(struct exchange *exchange)
 {
     struct branches_storage *storage = alloc_bytes(sizeof *storage);
-    bool is_served = serve_in(exchange, storage);
+    const enum http_step step = serve_in(exchange, storage);
     free(storage);
-    return is_served;
+    return step;
 }

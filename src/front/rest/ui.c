@@ -83,7 +83,7 @@ static struct cs_view locate_from_root(struct exchange *exchange)
 }
 
 // Unless a proxy names its path prefix, the location is relative, and so holds under any prefix.
-bool ui_serve_redirect(struct exchange *exchange)
+enum http_step ui_serve_redirect(struct exchange *exchange)
 {
     bool is_root = view_is_text(exchange->request->path, "/");
     serve_put_body(exchange, CONTENT_TEXT, view_of_text("the web page is at /-/ui/\n"));
@@ -93,10 +93,10 @@ bool ui_serve_redirect(struct exchange *exchange)
         .location = is_root ? locate_from_root(exchange) : view_of_text("ui/"),
         .vary = is_root ? "Accept, Sec-Fetch-Mode" : nullptr,
     };
-    return true;
+    return HTTP_STEP_DONE;
 }
 
-bool ui_serve_asset(struct exchange *exchange)
+enum http_step ui_serve_asset(struct exchange *exchange)
 {
     const struct asset *asset = exchange->route.asset;
     const char *fields = find_fields(asset);
@@ -115,5 +115,5 @@ bool ui_serve_asset(struct exchange *exchange)
         .body = view_of(asset->data, asset->bytes),
         .is_cacheable = true,
     };
-    return true;
+    return HTTP_STEP_DONE;
 }

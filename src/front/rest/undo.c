@@ -10,7 +10,8 @@
 #include "protocol/wire/txn.h"
 
 // Both kinds of call share the request's timeout.
-static bool call(struct exchange *exchange, struct request *request, struct response *out)
+static enum http_step
+call(struct exchange *exchange, struct request *request, struct response *out)
 {
     exchange->options.request.timeout_ms =
         larger(minus(serve_deadline(exchange), clock_now_ms()), 1);
@@ -19,7 +20,7 @@ static bool call(struct exchange *exchange, struct request *request, struct resp
 }
 
 // Copies the page into the exchange's notes.
-static bool fetch_page(struct exchange *exchange)
+static enum http_step fetch_page(struct exchange *exchange)
 {
     struct request request = serve_request_of(exchange);
     struct response response;
@@ -27,8 +28,9 @@ static bool fetch_page(struct exchange *exchange)
     request.command.op.scope.is_all |= exchange->options.prefix.data == nullptr &&
                                        request.command.op.end.bytes == 0 &&
                                        !request.undoing.has_back_to;
-    if (!call(exchange, &request, &response)) {
-        return false;
+    const enum http_step step = call(exchange, &request, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     serve_label(exchange, &response);
     if (response.result.status != CS_OK) {
@@ -37,13 +39,13 @@ static bool fetch_page(struct exchange *exchange)
     exchange->notes.bytes = 0;
     buffer_append(&exchange->notes, response.result.value.data,
                   response.result.value.bytes);
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 // *out_response stays as it is if the page writes nothing.
-static bool write_page(struct exchange *exchange,
-                       const struct undo_page *page,
-                       struct response *out_response)
+static enum http_step write_page(struct exchange *exchange,
+                                 const struct undo_page *page,
+                                 struct response *out_response)
 {
     struct cs_buffer conditions = {};
     struct cs_buffer operations = {};
@@ -56,10 +58,10 @@ static bool write_page(struct exchange *exchange,
     buffer_fini(&operations);
     struct request txn = {
         .command = {.op.number = OP_TXN, .branches = view_of_buffer(&exchange->body)}};
-    return count == 0 || call(exchange, &txn, out_response);
+    return count == 0 ? HTTP_STEP_DONE : call(exchange, &txn, out_response);
 }
 
-static bool
+static enum http_step
 put_page(struct exchange *exchange, const struct undo_page *page, uint64_t revision)
 {
     const bool is_confirmed = exchange->options.request.undoing.is_confirmed;
@@ -91,23 +93,27 @@ put_page(struct exchange *exchange, const struct undo_page *page, uint64_t revis
     return serve_close_json(exchange, &json);
 }
 
-bool undo_serve(struct exchange *exchange)
+enum http_step undo_serve(struct exchange *exchange)
 {
     if (!serve_add_prefix(exchange)) {
-        return false;
+        return HTTP_STEP_FAILED;
     }
     for (;; exchange->undo.attempts++) {
         struct undo_page page;
         struct response response = {};
-        if (!exchange->undo.has_page && !fetch_page(exchange)) {
-            return false;
+        enum http_step step =
+            exchange->undo.has_page ? HTTP_STEP_DONE : fetch_page(exchange);
+        if (step != HTTP_STEP_DONE) {
+            return step;
         }
         exchange->undo.has_page = true;
         const bool is_valid = undo_page_unpack(view_of_buffer(&exchange->notes), &page);
         CHECK(is_valid);
-        if (exchange->options.request.undoing.is_confirmed &&
-            !write_page(exchange, &page, &response)) {
-            return false;
+        if (exchange->options.request.undoing.is_confirmed) {
+            step = write_page(exchange, &page, &response);
+        }
+        if (step != HTTP_STEP_DONE) {
+            return step;
         }
         if (response.revision > 0) {
             serve_label(exchange, &response);

@@ -215,12 +215,12 @@ static void destroy(struct http_stream *stream)
     free(watch);
 }
 
-bool watch_serve(struct exchange *exchange)
+enum http_step watch_serve(struct exchange *exchange)
 {
     bool is_events = accept_wants_events(&exchange->head.accept);
     // A browser waits while the node starts. Other clients can try another node.
     if (!serve_add_prefix(exchange) || (!serve_check_start(exchange) && !is_events)) {
-        return false;
+        return HTTP_STEP_FAILED;
     }
     size_t key_bytes = exchange->route.key_bytes;
     struct cs_view end = exchange->options.request.command.op.end;
@@ -256,5 +256,5 @@ bool watch_serve(struct exchange *exchange)
         exchange->route.kind == ROUTE_KEY && end.bytes == 0;
     (void)atomic_fetch_add(&watch->rest->watch_count, 1);
     exchange->reply.stream = &watch->stream;
-    return true;
+    return HTTP_STEP_DONE;
 }

@@ -8,41 +8,43 @@
 // If-Match may list several revisions, but a command has one. A failed condition changes nothing
 // and reports the key's revision. If that is also in the list, the write is retried with it. The
 // loop ends because the revisions of a key only rise.
-static bool write_at_one_of(struct exchange *exchange,
-                            struct request *request,
-                            struct response *out_response)
+static enum http_step write_at_one_of(struct exchange *exchange,
+                                      struct request *request,
+                                      struct response *out_response)
 {
     struct options *options = &exchange->options;
     uint64_t deadline_ms = serve_deadline(exchange);
-    while (serve_call(exchange, request, out_response)) {
+    enum http_step step = HTTP_STEP_DONE;
+    while ((step = serve_call(exchange, request, out_response)) == HTTP_STEP_DONE) {
         if (out_response->result.status != CS_PRECONDITION ||
             out_response->result.item_revision == request->command.condition_revision ||
             !tags_match(&options->if_match, out_response->result.item_revision)) {
-            return true;
+            return HTTP_STEP_DONE;
         }
         uint64_t now_ms = clock_now_ms();
         options->request.timeout_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 1;
         request->command.condition_revision = out_response->result.item_revision;
         options->request.command.condition_revision = out_response->result.item_revision;
     }
-    return false;
+    return step;
 }
 
-static bool refuse_with_limit(struct exchange *exchange, const struct response *response)
+static enum http_step refuse_with_limit(struct exchange *exchange,
+                                        const struct response *response)
 {
     struct refusal *refusal = &exchange->refusal;
     refusal->is_more_than_actual = true;
     if (op_effect(exchange->route.operation) == EFFECT_CLEARS) {
         refusal->limit = refusal->actual = LIMIT_CLEARED_KEYS;
-        return refuse(
-            refusal, response->result.status,
+        return SERVE_FAIL(
+            exchange, response->result.status,
             "more than %d keys have this prefix or belong to such keys, the limit of one "
             "request: delete them in batches",
             LIMIT_CLEARED_KEYS);
     }
     refusal->limit = refusal->actual = LIMIT_OWNED_KEYS;
-    return refuse(refusal, response->result.status,
-                  "the owner has %d keys already, the limit", LIMIT_OWNED_KEYS);
+    return SERVE_FAIL(exchange, response->result.status,
+                      "the owner has %d keys already, the limit", LIMIT_OWNED_KEYS);
 }
 
 static void put_result(struct exchange *exchange, const struct response *response)
@@ -74,24 +76,26 @@ static void put_result(struct exchange *exchange, const struct response *respons
     serve_put_body(exchange, CONTENT_TEXT, view_of_buffer(body));
 }
 
-bool write_call(struct exchange *exchange,
-                struct request *request,
-                struct response *out_response)
+enum http_step write_call(struct exchange *exchange,
+                          struct request *request,
+                          struct response *out_response)
 {
-    bool is_answered = exchange->options.if_match.count > 1
-                           ? write_at_one_of(exchange, request, out_response)
-                           : serve_call(exchange, request, out_response);
-    if (!is_answered) {
-        return false;
+    const enum http_step step = exchange->options.if_match.count > 1
+                                    ? write_at_one_of(exchange, request, out_response)
+                                    : serve_call(exchange, request, out_response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     serve_label(exchange, out_response);
     if (out_response->applied == CS_APPLIED_YES &&
         out_response->result.status != CS_RESULT_LOST) {
         // The port may drop a value, and an empty body would pass for it (J3).
-        return !key_result_is_dropped(&out_response->result) ||
-               refuse(&exchange->refusal, CS_RESULT_LOST,
-                      "the write was applied, but the node had no memory to send what it "
-                      "read. Do not repeat it. The history may have the previous values");
+        return !key_result_is_dropped(&out_response->result)
+                   ? HTTP_STEP_DONE
+                   : SERVE_FAIL(
+                         exchange, CS_RESULT_LOST,
+                         "the write was applied, but the node had no memory to send what it "
+                         "read. Do not repeat it. The history may have the previous values");
     }
     // With prev-item, the limit may also be that on the size of the items.
     bool has_items = (request->command.op.flags & OPERATION_PREV_ITEM) != 0;
@@ -100,20 +104,21 @@ bool write_call(struct exchange *exchange,
                : serve_refuse(exchange, out_response);
 }
 
-bool write_serve(struct exchange *exchange)
+enum http_step write_serve(struct exchange *exchange)
 {
     if (!serve_add_prefix(exchange)) {
-        return false;
+        return HTTP_STEP_FAILED;
     }
     struct request request = serve_request_of(exchange);
     if (op_takes(exchange->route.operation, TAKES_VALUE)) {
         request.command.op.value = exchange->request->body;
     }
     struct response response;
-    if (!write_call(exchange, &request, &response)) {
-        return false;
+    const enum http_step step = write_call(exchange, &request, &response);
+    if (step != HTTP_STEP_DONE) {
+        return step;
     }
     put_result(exchange, &response);
     exchange->reply.status = status_http(response.result.status);
-    return true;
+    return HTTP_STEP_DONE;
 }

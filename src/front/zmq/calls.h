@@ -24,13 +24,13 @@ struct part { // one request
     bool has_fence;
     bool is_retried; // SCAN_RETRIES
     bool needs_short_keys;
-    bool is_read_txn;    // it is not logged, so its response can still become an error
-    bool has_share;      // it counts against the client's share of pending requests
-    uint16_t key_bytes;  // of a single key outside etcd's API; else 0
-    uint8_t operation;   // enum op
-    uint8_t status;      // enum cs_status, of its response
-    uint64_t held_bytes; // of its key and value
-    size_t at;           // offset of its packed response in call->bytes
+    bool is_read_txn;   // it is not logged, so its response can still become an error
+    bool has_share;     // it counts against the client's share of pending requests
+    uint16_t key_bytes; // of a single key outside etcd's API; else 0
+    enum op operation : 8;
+    enum cs_status status : 8; // of its response
+    uint64_t held_bytes;       // of its key and value
+    size_t at;                 // offset of its packed response in call->bytes
     size_t bytes;
 };
 

@@ -1,6 +1,5 @@
 #include "front/zmq/conn_monitor.h"
 
-#include "base/extremes.h"
 #include "base/limits/descriptors.h"
 #include "base/limits/memory.h"
 #include "base/limits/resources.h"
@@ -23,7 +22,6 @@ enum {
     SCAN_INTERVAL_MS = 1000, // between two scans
     SCAN_DESCRIPTORS = 512,  // descriptors per scan at least, which take 0.1 ms
     SCANS_PER_ROUND = 8,
-    SHED_INTERVAL_MS = 20, // for libzmq to close the last ones
     SHED_CONNECTIONS = 64,
     ESTABLISHED = 1, // Linux's TCP_ESTABLISHED
 };
@@ -203,19 +201,15 @@ void conn_monitor_shut_down(const struct conn_monitor *monitor, int descriptor)
 
 void conn_monitor_shed(struct conn_monitor *monitor, uint64_t now_ms)
 {
-    if (now_ms < monitor->shed_at_ms || !memory_must_shed(monitor->counted_bytes)) {
+    if (now_ms < monitor->shed_at_ms || !memory_must_shed()) {
         return;
     }
-    monitor->shed_at_ms = now_ms + SHED_INTERVAL_MS;
-    uint64_t most = 0;
-    for (uint32_t i = 0; i <= monitor->highest; i++) {
-        most = larger(most, is_open(monitor, i) ? share_weight(share_at(monitor, i)) : 0);
-    }
+    monitor->shed_at_ms = now_ms + LIMIT_SHED_MS; // libzmq closes them meanwhile
     uint32_t count = 0;
     for (uint32_t above = monitor->highest + 1; above > 0 && count < SHED_CONNECTIONS;
          above--) {
         if (is_open(monitor, above - 1) &&
-            share_weight(share_at(monitor, above - 1)) >= most / 2) {
+            limit_must_shed(share_at(monitor, above - 1))) {
             shut_down(monitor, above - 1);
             count++;
         }

@@ -55,7 +55,7 @@ bool conn_monitor_take(struct conn_monitor *monitor, struct conn_event *out_even
 void conn_monitor_shut_down(const struct conn_monitor *monitor, int descriptor);
 /* Scans the next few connections and closes those of dead clients. */
 void conn_monitor_close_dead(struct conn_monitor *monitor, uint64_t now_ms);
-/* Closes a few connections of the largest addresses while memory_must_shed(). */
+/* Closes a few of the connections that limit_must_shed() names. */
 void conn_monitor_shed(struct conn_monitor *monitor, uint64_t now_ms);
 
 #endif

@@ -2,129 +2,66 @@
 
 #include "base/extremes.h"
 #include "base/limits/descriptors.h"
-#include "net/http/http.h"
+#include "base/limits/memory.h"
+#include "net/http/connection_limit.h"
 
-#include <stddef.h>
+enum { PLACE_TEXT_BYTES = 4096 }; // of a login, for each further place that it takes
 
-enum { PLACE_TEXT_BYTES = 4096 }; // of a request, for each further place that it takes
-
-void admission_init_line(struct admission_queue *line,
-                         struct admission *admission,
-                         uint32_t index)
+bool admission_is_crowded(const struct http *http)
 {
-    *line = (struct admission_queue){.admission = admission, .index = index};
-    TAILQ_INIT(&line->waiting);
+    const uint64_t files = connection_limit_max();
+    return atomic_load(&http->free_count) >=
+               smaller(http->settings->http_threads, files / 4) &&
+           (descriptors_used(DESCRIPTORS_HTTP) > files / 2 || !memory_is_ample() ||
+            limit_is_memory_short());
 }
 
-static bool take_place(const struct admission_queue *line, uint64_t since_ms)
+bool admission_enter(struct http *http,
+                     const struct http_request *request,
+                     const struct http_plan *plan,
+                     uint64_t bytes,
+                     struct admission *out,
+                     struct refusal *refusal)
 {
-    struct admission *admission = line->admission;
-    for (uint32_t i = 0; i < admission->line_count; i++) {
-        uint64_t oldest_ms = atomic_load(&admission->oldest_ms[i]);
-        if (oldest_ms != 0 && oldest_ms + ADMISSION_LEAD_MS < since_ms) {
-            return false;
-        }
+    if (plan->wait != HTTP_WAITS_LONG && !request->is_crowded) {
+        out->is_free = true;
+        (void)atomic_fetch_add(&http->free_count, 1);
+        return true;
     }
-    unsigned count = atomic_load(&admission->count);
-    while (count < admission->size) {
-        if (atomic_compare_exchange_weak(&admission->count, &count, count + 1)) {
-            return true;
-        }
+    const struct caller_key caller = {view_of_text(request->address), .user = plan->user};
+    const struct limit_claim memory = {RESOURCE_HTTP_STREAM_MEMORY, caller,
+                                       .amount = bytes};
+    // The listener accepts a connection only while it has one that it can close.
+    const uint64_t files = connection_limit_max();
+    const uint64_t taken = files / LIMIT_RESERVE_PART + atomic_load(&http->free_count);
+    const struct limit_claim file = {RESOURCE_HTTP_REQUESTS, caller,
+                                     .capacity = larger(minus(files, taken), 1)};
+    if (!limit_take(&file, &out->file)) {
+        return refuse_claim(refusal, file);
     }
-    return false;
-}
-
-static void publish_oldest(const struct admission_queue *line)
-{
-    const struct place *first = TAILQ_FIRST(&line->waiting);
-    atomic_store(&line->admission->oldest_ms[line->index],
-                 first != nullptr ? first->since_ms : 0);
-}
-
-bool admission_enter(struct admission_queue *line, struct place *place, uint64_t now_ms)
-{
-    if (!TAILQ_EMPTY(&line->waiting) || !take_place(line, now_ms)) {
-        return false;
+    if (!limit_take(&memory, &out->memory)) {
+        limit_return(&out->file);
+        return refuse_claim(refusal, memory);
     }
-    place->line = line;
-    line->count++;
+    memory_count(MEMORY_CONNECTIONS, &out->counted_bytes, bytes);
     return true;
 }
 
-/* Admits a request beyond the full pool if its caller holds few, so one cannot shut out all. */
-bool admission_enter_reserve(struct admission_queue *line,
-                             struct place *place,
-                             struct limit_claim *claim)
+void admission_leave(struct http *http, struct admission *admission)
 {
-    struct admission *admission = line->admission;
-    claim->capacity = admission->size;
-    // The remainder would let the largest holder into the reserve.
-    claim->used = atomic_load(&admission->reserve_count) + admission->size % SHARE_LEVELS;
-    if (!limit_allows(claim)) {
-        return false;
+    if (admission->is_free) {
+        (void)atomic_fetch_sub(&http->free_count, 1);
+        admission->is_free = false;
     }
-    (void)atomic_fetch_add(&admission->reserve_count, 1);
-    *place = (struct place){.line = line, .is_in_reserve = true};
-    line->count++;
-    return true;
-}
-
-void admission_await(struct admission_queue *line, struct place *place, uint64_t now_ms)
-{
-    *place = (struct place){.line = line, .is_waiting = true, .since_ms = now_ms};
-    TAILQ_INSERT_TAIL(&line->waiting, place, links);
-    line->count++;
-    publish_oldest(line);
-}
-
-static void end_wait(struct place *place)
-{
-    place->is_waiting = false;
-    TAILQ_REMOVE(&place->line->waiting, place, links);
-    publish_oldest(place->line);
-}
-
-bool admission_is_due(struct admission_queue *line, uint64_t now_ms)
-{
-    const struct admission *admission = line->admission;
-    if (TAILQ_EMPTY(&line->waiting) ||
-        (now_ms < line->due_ms && atomic_load(&admission->count) > admission->size / 2)) {
-        return false;
-    }
-    line->due_ms = now_ms + ADMISSION_GATHER_MS;
-    return true;
-}
-
-struct place *admission_next(struct admission_queue *line)
-{
-    struct place *first = TAILQ_FIRST(&line->waiting);
-    if (first == nullptr || !take_place(line, first->since_ms)) {
-        return nullptr;
-    }
-    end_wait(first);
-    return first;
-}
-
-void admission_leave(struct place *place)
-{
-    if (place->line == nullptr) {
-        return;
-    }
-    if (place->is_waiting) {
-        end_wait(place);
-    } else {
-        struct admission *admission = place->line->admission;
-        (void)atomic_fetch_sub(
-            place->is_in_reserve ? &admission->reserve_count : &admission->count, 1);
-    }
-    place->line->count--;
-    *place = (struct place){};
+    limit_return(&admission->file);
+    limit_return(&admission->memory);
+    memory_count(MEMORY_CONNECTIONS, &admission->counted_bytes, 0);
 }
 
 /*
- * Admits a request that waits for a password check. That is slow, so logins have their own limit
- * instead of a place in a pool. A large request counts as several. It counts no refusal, because
- * a request with a remembered password passes without a place.
+ * Admits a request that waits for a password check. That is slow, so logins have their own limit.
+ * A large request counts as several. It counts no refusal, because a request with a remembered
+ * password passes without a place.
  */
 bool http_begin_login(const struct http_request *request, struct cs_view user)
 {

@@ -1,16 +1,23 @@
 #include "net/http/body.h"
 
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/limits/memory.h"
 
 #include <errno.h>
 
 enum {
-    UNRESERVED_BYTES = 64 * 1024, // the pools limit the number of such bodies
+    UNRESERVED_BYTES = 64 * 1024, // admission.h limits the number of such bodies
     COPIES = 3, // the body, the front's request, and the message to the engine
 };
 
-static _Atomic uint64_t all_reserved_bytes;
+// The connection's input holds a second copy.
+uint64_t body_count_unreserved(const struct body *body)
+{
+    return 2 * (body->framing.is_chunked
+                    ? UNRESERVED_BYTES
+                    : smaller(body->framing.content_bytes, UNRESERVED_BYTES));
+}
 
 bool body_begin(struct body *body,
                 const struct http_plan *plan,
@@ -31,16 +38,21 @@ bool body_begin(struct body *body,
     return true;
 }
 
-// A body reserves its whole size at once, so that partial ones cannot block each other.
+// A body reserves its whole size at once, so that partial ones cannot block each other. One
+// caller's slow uploads leave half of the memory to the others.
 static bool reserve(struct body *body)
 {
     uint64_t bytes = COPIES * (body->framing.is_chunked ? body->bytes_max
                                                         : body->framing.content_bytes);
-    uint64_t others_bytes = atomic_load(&all_reserved_bytes);
-    if (others_bytes > 0 && !memory_allows(others_bytes, bytes)) {
+    const uint64_t others_bytes = limit_count_held(RESOURCE_TRANSFERS);
+    const struct limit_claim claim = {
+        RESOURCE_TRANSFERS, body->caller, .amount = bytes, .used = others_bytes + bytes,
+        .capacity = others_bytes + memory_room(MEMORY_TRANSFERS)};
+    if (others_bytes > 0 && others_bytes + bytes > MEMORY_OWN_BYTES &&
+        !limit_allows(&claim)) {
         return false;
     }
-    atomic_fetch_add(&all_reserved_bytes, bytes);
+    body->reservation = limit_hold(&claim);
     memory_count(MEMORY_TRANSFERS, &body->reserved_bytes, bytes);
     return true;
 }
@@ -48,10 +60,8 @@ static bool reserve(struct body *body)
 void body_fini(struct body *body)
 {
     buffer_fini(&body->data);
-    if (body->reserved_bytes > 0) {
-        atomic_fetch_sub(&all_reserved_bytes, body->reserved_bytes);
-        memory_count(MEMORY_TRANSFERS, &body->reserved_bytes, 0);
-    }
+    limit_return(&body->reservation);
+    memory_count(MEMORY_TRANSFERS, &body->reserved_bytes, 0);
 }
 
 static void take_input(struct body *body, struct connection *connection)

@@ -25,11 +25,15 @@ struct body { // starts zeroed, except `framing`
     uint64_t deadline_ms; // after `began_ms`; 0: only what has arrived is read
     uint64_t began_ms;
     uint64_t active_ms;
-    uint64_t reserved_bytes; // in the memory budget
-    bool has_progress;       // since `active_ms`
+    struct caller_key caller;
+    struct share reservation; // of a large body
+    uint64_t reserved_bytes;  // the same in the memory budget
+    bool has_progress;        // since `active_ms`
     bool is_whole;
 };
 
+/* The memory that it can take while it arrives, before it needs a reservation. */
+uint64_t body_count_unreserved(const struct body *body);
 /* False: 413, and the connection must close. */
 bool body_begin(struct body *body,
                 const struct http_plan *plan,

@@ -17,6 +17,7 @@
 struct connection;
 
 struct h2_connection {
+    uint32_t pass_count; // for its owner: the threads that have had no room for it
     STAILQ_ENTRY(h2_connection) links; // for its owner
     int descriptor;
     struct tls *tls;        // or NULL

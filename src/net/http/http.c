@@ -73,12 +73,8 @@ static void give_connection(void *context, struct connection *connection)
 
 static bool make_workers(struct http *http)
 {
-    for (size_t i = 0; i < SERVER_POOLS; i++) {
-        http->pools[i].size = http->settings->http_threads;
-        http->pools[i].line_count = http->worker_count;
-    }
     for (uint32_t i = 0; i < http->worker_count; i++) {
-        http->workers[i] = worker_new(http, i);
+        http->workers[i] = worker_new(http);
         if (http->workers[i] == nullptr) {
             return false;
         }

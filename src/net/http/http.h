@@ -8,7 +8,8 @@
  *
  * The handler needs no socket and no particular version of HTTP, so any event loop can drive it.
  * It never blocks. A step that needs the engine returns "later", and the loop repeats that step
- * after http_client.wake(), after a change of the connection, and at least four times a second.
+ * after http_client.wake(), after a change of the connection, and at least four times a second; that
+ * of a long poll once a second.
  *
  * Thread: main starts and stops the server. A session and its exchanges belong to one event loop.
  */
@@ -29,6 +30,7 @@ enum {
     HTTP_FIELDS_BYTES_MAX = 16384,
     // Those fields, and four of the longest keys in percent-encoding.
     HTTP_HEAD_BYTES_MAX = HTTP_FIELDS_BYTES_MAX + 4 * 3 * LIMIT_KEY_BYTES,
+    HTTP_HEARTBEAT_MS = 20 * 1000, // the silence of a stream before its heartbeat
     HTTP_TURN_US = 2000, // an event loop does one kind of work for this long at most
     HTTP_STRANGER_BODY_BYTES_MAX =
         128 * 1024,              // fits a socket at the default net.core.wmem_max
@@ -74,38 +76,38 @@ struct http_request { // valid until finish()
     const char *address; // the client's IP address, without port or brackets
     int descriptor;      // of the connection, only to ask for its local address
     bool is_tls;
+    bool is_etcd_port;
     bool is_metrics_port; // the port serves only the metrics and the health checks
     // The CN of a verified client certificate, or empty unless it has exactly one. Without a
     // certificate, data is NULL.
     struct cs_view client_name;
     bool has_whole_body; // or none; so nobody must wait for it
     bool is_stranger;    // the connection's last reply, if any, was to a stranger
-    bool is_overdue;     // it has waited for its pool in vain, so its plan needs the user
+    bool is_crowded;     // its admission depends on its user, whom the plan must name
     bool is_head;        // the server omits the reply's body
-    // A long poll that writes has got no place. The front tries it once, and replies with this
-    // refusal if it would have to wait. Otherwise NULL.
-    const struct refusal *no_wait;
     // If set, the server has refused the request, and respond() only formats the error.
     const struct refusal *refusal;
     struct http_client *client;
-    // The client of a long poll has lost its certificate, so the front must reply with this refusal
-    // unless the request may have been applied. Otherwise NULL.
-    const struct refusal *distrust;
+    // A long poll must end: its client has lost its certificate, or memory is short. The front replies
+    // with this refusal, unless the request may have been applied. Otherwise NULL.
+    const struct refusal *cancellation;
     const atomic_bool *is_stopping; // once true, stop waiting; outlives all streams
 };
 
-// Each pool admits server/http/threads requests. Health checks are in none.
-enum http_pool { HTTP_POOL_NONE, HTTP_POOL_REGULAR, HTTP_POOL_LONG_POLL };
+enum http_wait {        // for the cluster; it selects the admission (admission.h)
+    HTTP_WAITS_NEVER,   // such as a health check, which needs no admission
+    HTTP_WAITS_BRIEFLY, // for its timeout at most
+    HTTP_WAITS_LONG,    // a long poll
+};
 
 struct http_plan {
-    enum http_pool pool;
+    enum http_wait wait;
     const char *body_name; // for error messages; NULL: a body is refused
     uint64_t body_bytes_max;
-    // As in the reply. Requires HTTP_POOL_NONE. The body must then be small and have a length, and
+    // As in the reply. Requires HTTP_WAITS_NEVER. The body must then be small and have a length, and
     // the request begins again once it has arrived.
     bool is_stranger;
-    bool is_write; // see http_request.no_wait
-    uint64_t user; // of a long poll or an overdue request, as in struct caller_key
+    uint64_t user; // as in struct caller_key; known for a long poll, and if `is_crowded`
 };
 
 struct http_reply {
@@ -128,7 +130,7 @@ struct http_reply {
 
 /*
  * Call it before a request waits for the check of this user's password. Until http_end_login(), it
- * has no place in a pool and holds back no other request. False: its caller has too many (B5).
+ * holds back no other request. False: its caller has too many (B5).
  */
 bool http_begin_login(const struct http_request *request, struct cs_view user);
 void http_end_login(const struct http_request *request);
@@ -156,7 +158,7 @@ struct http_stream {
     // Each stream of HTTP/1.1 has a connection of its own. For their shares, those of a user count
     // as connection 0, and large ones as connection 1.
     bool is_large;
-    const char *heartbeat; // sent after 20 s of silence; NULL: nothing
+    const char *heartbeat; // NULL: it has none
     uint32_t
         idle_ms; // after this silence, read() is called four times a second; 0: never
     /* The next begin() or read() must end the reply with this error, which is valid until then. */
@@ -166,6 +168,8 @@ struct http_stream {
 enum [[nodiscard]] http_step { HTTP_STEP_LATER, HTTP_STEP_DONE, HTTP_STEP_FAILED };
 
 struct http_handler {
+    size_t
+        exchange_bytes; // the memory of an exchange, without large requests and replies
     /* A session adds its descriptors to the epoll instance `poll` (-1: none), with `event_data`. */
     void *(*open)(void *context, int poll, void *event_data);
     /*
@@ -190,9 +194,9 @@ struct http_handler {
 struct h2_connection; // h2_connection.h
 
 struct http_fronts {
-    const struct http_handler *handler; // of the HTTP port
+    const struct http_handler *handler; // of the native API
     void *context;
-    // These are needed only if the node has the etcd port.
+    // These are needed only if the node has the etcd port. sessions.h divides that port's paths.
     const struct http_handler *etcd_handler;
     void *etcd_context;
     /* Takes a connection of that port that has begun HTTP/2. Any thread; it must not block. */

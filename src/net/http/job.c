@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/limits/memory.h"
 #include "base/socket.h"
 #include "net/http/connection_limit.h"
@@ -76,7 +77,7 @@ static enum job_outcome fetch_more(struct job *job)
     struct refusal ignored = {};
     enum http_step step =
         tls_check_client(job->connection->tls, &ignored) && !job->connection->is_reset
-            ? job->handler->read_more(job->exchange, &job->unsent)
+            ? job->session->handler->read_more(job->exchange, &job->unsent)
             : HTTP_STEP_FAILED;
     if (step == HTTP_STEP_LATER) {
         return JOB_WAITS;
@@ -157,20 +158,42 @@ static enum job_outcome begin_reply(struct job *job)
 
 /* ---- bodies that nobody wants ------------------------------------------------------ */
 
+// The memory that the job can come to hold, without a large body and its reply.
+static uint64_t count_bytes(const struct job *job)
+{
+    const struct connection *connection = job->connection;
+    const uint64_t body_bytes =
+        job->request.has_whole_body ? 0 : body_count_unreserved(&job->body);
+    return sizeof *job + job->session->handler->exchange_bytes + connection->head_bytes +
+           larger(body_bytes,
+                  connection->input.capacity_bytes + (job->body.reserved_bytes == 0
+                                                          ? job->body.data.capacity_bytes
+                                                          : 0));
+}
+
+static bool admit(struct job *job, struct refusal *refusal)
+{
+    if (!job->is_admitted &&
+        admission_enter(job->host->http, &job->request, &job->plan, count_bytes(job),
+                        &job->admission, refusal)) {
+        job->is_admitted = true;
+        job->host->admitted_count++;
+    }
+    return job->is_admitted;
+}
+
 // Only an admitted request may wait for a body. False: it is not worth reading.
 static bool begin_discarding(struct job *job, bool may_wait)
 {
     static const struct http_plan plan = {.body_name = "body",
                                           .body_bytes_max = BODY_DISCARD_BYTES_MAX};
     const struct framing *framing = &job->body.framing;
-    struct refusal ignored;
+    struct refusal ignored = {};
     // A client that waits for "100 Continue" may never send its body.
     if (framing->expects_continue || !body_begin(&job->body, &plan, 0, &ignored)) {
         return false;
     }
-    if (may_wait && !job->request.has_whole_body &&
-        (job->place.line != nullptr || admission_enter(&job->host->lines[SERVER_REGULAR],
-                                                       &job->place, clock_now_ms()))) {
+    if (may_wait && !job->request.has_whole_body && admit(job, &ignored)) {
         job->body.deadline_ms = BODY_DEADLINE_MS;
     }
     return true;
@@ -236,12 +259,13 @@ static enum job_outcome begin_stream(struct job *job)
 static enum job_outcome respond(struct job *job)
 {
     // A long poll may have been applied, so the front decides on its reply.
-    if (job->plan.pool == HTTP_POOL_LONG_POLL && job->request.refusal == nullptr &&
-        job->request.distrust == nullptr &&
+    if (job->plan.wait == HTTP_WAITS_LONG && job->request.refusal == nullptr &&
+        job->request.cancellation == nullptr &&
         !tls_check_client(job->connection->tls, &job->refusal)) {
-        job->request.distrust = &job->refusal;
+        job->request.cancellation = &job->refusal;
     }
-    const struct http_reply *reply = job->reply = job->handler->respond(job->exchange);
+    const struct http_reply *reply = job->reply =
+        job->session->handler->respond(job->exchange);
     if (reply == nullptr) {
         return JOB_WAITS;
     }
@@ -291,6 +315,8 @@ static enum job_outcome begin_body(struct job *job)
                     &job->refusal)) {
         return respond_with_refusal(job);
     }
+    job->body.caller =
+        (struct caller_key){view_of_text(job->request.address), .user = plan->user};
     // The listener holds the connection under its limits for incomplete heads.
     if (plan->is_stranger && !job->request.has_whole_body) {
         if (!framing->is_chunked && job->connection->awaited_bytes == 0) {
@@ -308,101 +334,21 @@ static enum job_outcome begin_body(struct job *job)
     return go_to(job, receive_body);
 }
 
-static enum job_outcome await_admission(struct job *job)
-{
-    if (job->place.is_waiting) {
-        if (clock_now_ms() - job->place.since_ms < LIMIT_HTTP_QUEUE_MS &&
-            !atomic_load(&job->host->http->is_stopping)) {
-            return JOB_WAITS;
-        }
-        admission_leave(&job->place);
-        job->request.is_overdue = true;
-    }
-    return go_to(job, begin_exchange);
-}
-
-// A write that gets no place is tried once, if regular places are ample: its lock may be free.
-static bool enter_long_poll(struct job *job, uint64_t now_ms)
-{
-    struct admission_queue *line = &job->host->lines[SERVER_LONG_POLLS];
-    struct limit_claim claim = {
-        RESOURCE_HTTP_POLLS,
-        .caller = {view_of_text(job->request.address), .user = job->plan.user}};
-    if (job->place.line != nullptr || admission_enter(line, &job->place, now_ms) ||
-        admission_enter_reserve(line, &job->place, &claim)) {
-        job->share = limit_hold(&claim);
-        return true;
-    }
-    if (!job->request.is_overdue) {
-        return false;
-    }
-    (void)refuse(&job->refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
-    job->request.no_wait = &job->refusal;
-    line = &job->host->lines[SERVER_REGULAR];
-    return job->plan.is_write &&
-           atomic_load(&line->admission->count) < line->admission->size / 2 &&
-           admission_enter(line, &job->place, now_ms);
-}
-
-// One user's slow requests can occupy the whole pool. So users have a reserve, as for long polls.
-static bool enter_regular(struct job *job, uint64_t now_ms)
-{
-    struct admission_queue *line = &job->host->lines[SERVER_REGULAR];
-    if (job->plan.pool == HTTP_POOL_NONE || job->place.line != nullptr ||
-        admission_enter(line, &job->place, now_ms)) {
-        return true;
-    }
-    struct limit_claim claim = {
-        RESOURCE_HTTP_REQUESTS,
-        .caller = {view_of_text(job->request.address), .user = job->plan.user}};
-    if (!job->request.is_overdue || job->plan.user == 0 ||
-        !admission_enter_reserve(line, &job->place, &claim)) {
-        return false;
-    }
-    job->share = limit_hold(&claim);
-    return true;
-}
-
-// Precedes the body, so that a refused request occupies no memory while its body trickles in.
-static enum job_outcome admit(struct job *job)
-{
-    bool is_long_poll = job->plan.pool == HTTP_POOL_LONG_POLL;
-    struct admission_queue *line =
-        &job->host->lines[is_long_poll ? SERVER_LONG_POLLS : SERVER_REGULAR];
-    uint64_t now_ms = clock_now_ms();
-    if (is_long_poll ? enter_long_poll(job, now_ms) : enter_regular(job, now_ms)) {
-        return begin_body(job);
-    }
-    if (!job->request.is_overdue) {
-        // Planning it again costs less than keeping thousands of exchanges.
-        job->handler->finish(job->exchange);
-        job->exchange = nullptr;
-        admission_await(line, &job->place, now_ms);
-        job->step = await_admission;
-        return JOB_WAITS;
-    }
-    if (atomic_load(&job->host->http->is_stopping)) {
-        (void)refuse_stopping(job);
-        return respond_with_refusal(job);
-    }
-    if (!is_long_poll) {
-        const struct limit_claim claim = {RESOURCE_HTTP_REQUESTS,
-                                          .capacity = line->admission->size};
-        (void)refuse(&job->refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
-    }
-    job->refusal.must_close = !job->request.has_whole_body;
-    return respond_with_refusal(job);
-}
-
 static enum job_outcome make_plan(struct job *job)
 {
-    enum http_step step = job->handler->plan(job->exchange, &job->plan);
+    enum http_step step = job->session->handler->plan(job->exchange, &job->plan);
     if (step == HTTP_STEP_LATER) {
         return JOB_WAITS;
     }
-    return step == HTTP_STEP_DONE && job->request.refusal == nullptr
-               ? admit(job)
-               : go_to(job, respond);
+    if (step == HTTP_STEP_FAILED || job->request.refusal != nullptr) {
+        return go_to(job, respond);
+    }
+    // Before the body, so that a refused request occupies no memory while its body trickles in.
+    if (job->plan.wait == HTTP_WAITS_NEVER || admit(job, &job->refusal)) {
+        return begin_body(job);
+    }
+    job->refusal.must_close = true; // it would hold the open file all the same
+    return respond_with_refusal(job);
 }
 
 static bool check_transport(struct job *job)
@@ -428,9 +374,8 @@ static enum job_outcome begin_exchange(struct job *job)
     job->request.has_whole_body =
         !framing->is_chunked &&
         framing->content_bytes <= connection_unread(job->connection).bytes;
-    job->plan = (struct http_plan){};
-    job->exchange = job->handler->begin(
-        job->host->sessions[job->connection->role.is_etcd], &job->request);
+    job->request.is_crowded = admission_is_crowded(job->host->http);
+    job->exchange = job->session->handler->begin(job->session->state, &job->request);
     return go_to(job, make_plan);
 }
 
@@ -476,7 +421,7 @@ static enum http_presence check_client(struct http_client *client, bool is_long_
         probe(job);
     }
     if (connection->is_reset || (is_long_poll && connection->has_hung_up) ||
-        job->request.distrust != nullptr) {
+        job->request.cancellation != nullptr) {
         return HTTP_GONE;
     }
     return job->probed_ms != 0 && clock_now_ms() - job->probed_ms < RESET_MS
@@ -539,14 +484,14 @@ job_new(struct job_host *host, struct connection *connection, const struct job_h
     job->host = host;
     job->connection = connection;
     job->step = begin_exchange;
-    job->handler =
-        connection->role.is_etcd ? http->fronts.etcd_handler : http->fronts.handler;
     job->body.framing = head->framing;
     job->request.address = connection->address;
     job->request.descriptor = connection->descriptor;
     job->request.is_tls = connection->tls != nullptr;
     job->request.is_stranger = connection->is_stranger;
+    job->request.is_etcd_port = connection->role.is_etcd;
     job->request.is_metrics_port = connection->role.is_metrics;
+    job->session = http_sessions_choose(&host->sessions, &job->request);
     job->request.client = &job->client;
     job->request.is_stopping = &http->is_stopping;
     if (head->request.refusal != nullptr) {
@@ -556,32 +501,45 @@ job_new(struct job_host *host, struct connection *connection, const struct job_h
     return job;
 }
 
-// The engine or the front counts a large reply, and body.c a large body.
+// The engine or the front counts a large reply, body.c a large body, and admission.c a share.
 static void count_memory(struct job *job)
 {
-    size_t bytes = sizeof *job + job->connection->head_bytes + job->out.capacity_bytes +
-                   job->connection->input.capacity_bytes +
-                   (job->body.reserved_bytes == 0 ? job->body.data.capacity_bytes : 0);
-    if (bytes != job->counted_bytes) {
-        memory_count(MEMORY_TRANSFERS, &job->counted_bytes, bytes);
+    const bool has_share = job->admission.memory.amount > 0;
+    memory_count(MEMORY_TRANSFERS, &job->counted_bytes,
+                 job->out.capacity_bytes + (has_share ? 0 : count_bytes(job)));
+}
+
+bool job_is_dormant(const struct job *job)
+{
+    return job->plan.wait == HTTP_WAITS_LONG && job->step == respond;
+}
+
+// Ends a request whose caller must give memory back to the data. False: its connection must close.
+static bool maybe_shed(struct job *job)
+{
+    const struct limit_claim claim = {RESOURCE_HTTP_STREAM_MEMORY,
+                                      .held = &job->admission.memory};
+    if (claim.held->amount == 0 ||
+        !(limit_must_shed(claim.held) || limit_must_shed(&job->connection->share))) {
+        return true;
     }
+    (void)refuse_claim(&job->refusal, claim);
+    job->refusal.must_close = true;
+    job->request.cancellation = &job->refusal;
+    admission_leave(job->host->http, &job->admission);
+    return job_is_dormant(job);
 }
 
 enum job_outcome job_advance(struct job *job)
 {
-    enum job_outcome outcome = JOB_GOES_ON;
+    enum job_outcome outcome = maybe_shed(job) ? JOB_GOES_ON : JOB_CLOSES;
     while (outcome == JOB_GOES_ON) {
         outcome = job->step(job);
     }
     if (outcome < JOB_KEEPS) {
         count_memory(job);
         job->host->login_count -= job->is_login;
-        bool is_login = job->client.login.amount > 0;
-        // A request that is planned again after its wait for admission keeps its new place.
-        if (is_login && job->step == respond) {
-            admission_leave(&job->place);
-        }
-        job->is_login = is_login && job->place.line == nullptr;
+        job->is_login = job->client.login.amount > 0 && !job->is_admitted;
         job->host->login_count += job->is_login;
     }
     return outcome;
@@ -589,16 +547,12 @@ enum job_outcome job_advance(struct job *job)
 
 void job_destroy(struct job *job)
 {
-    if (job->exchange != nullptr) {
-        job->handler->finish(job->exchange);
-    }
-    admission_leave(&job->place);
-    limit_return(&job->share);
+    job->session->handler->finish(job->exchange);
+    admission_leave(job->host->http, &job->admission);
+    job->host->admitted_count -= job->is_admitted;
     job->host->login_count -= job->is_login;
     body_fini(&job->body);
     buffer_fini(&job->out);
-    if (job->counted_bytes > 0) {
-        memory_count(MEMORY_TRANSFERS, &job->counted_bytes, 0);
-    }
+    memory_count(MEMORY_TRANSFERS, &job->counted_bytes, 0);
     free(job);
 }

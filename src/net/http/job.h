@@ -1,6 +1,6 @@
 /*
  * job.h - one request, from its parsed head to the end of its reply. A job never blocks: it runs
- * until it must wait for the client, the engine or admission, and its worker continues it later.
+ * until it must wait for the client or the engine, and its worker continues it later.
  *
  *     plan -> admission -> [100 Continue] -> body -> respond -> [discard] -> send [-> more]
  *
@@ -9,8 +9,9 @@
 #ifndef CONSENS_NET_HTTP_JOB_H
 #define CONSENS_NET_HTTP_JOB_H
 
+#include "net/http/admission.h"
 #include "net/http/body.h"
-#include "net/http/server.h"
+#include "net/http/sessions.h"
 
 enum [[nodiscard]] job_outcome {
     JOB_GOES_ON,      // within job.c
@@ -26,9 +27,9 @@ enum [[nodiscard]] job_outcome {
 
 struct job_host { // the state that the jobs of one worker share
     struct http *http;
-    void *sessions[2]; // of the handlers, by port_role.is_etcd
-    struct admission_queue lines[SERVER_POOLS];
-    uint32_t login_count; // of jobs that wait for the check of a password
+    struct http_sessions sessions;
+    uint32_t admitted_count;
+    uint32_t login_count; // of the other jobs that wait for the check of a password
     struct cs_buffer out; // scratch space for a reply
 };
 
@@ -42,10 +43,10 @@ struct job {
     struct http_client client; // must come first; the worker sets `wake`
     struct job_host *host;
     struct connection *connection;
-    struct place place;
-    struct share share; // of a long poll
-    bool is_login;      // it counts in login_count
-    bool is_watched;    // the handler wants to know when the client goes
+    struct admission admission;
+    bool is_admitted;
+    bool is_login;   // it counts in login_count
+    bool is_watched; // the handler wants to know when the client goes
     // For the worker:
     TAILQ_ENTRY(job) links;
     TAILQ_ENTRY(job) run_links;
@@ -53,8 +54,8 @@ struct job {
     bool is_muted;             // its socket has input that it does not want
     // For job.c:
     enum job_outcome (*step)(struct job *job);
-    const struct http_handler *handler;
-    void *exchange; // NULL while it waits for admission
+    const struct http_session *session;
+    void *exchange;
     struct http_request request;
     struct http_plan plan;
     struct body body;
@@ -78,6 +79,8 @@ TAILQ_HEAD(job_list, job);
 struct job *job_new(struct job_host *host,
                     struct connection *connection,
                     const struct job_head *head);
+/* True for a long poll that only waits for the engine, and so needs few ticks. */
+bool job_is_dormant(const struct job *job);
 /* Does a bounded amount of work. Once the server is ending, it does not wait for a body. */
 enum job_outcome job_advance(struct job *job);
 /* At any step. The connection stays. */

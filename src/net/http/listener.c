@@ -62,10 +62,12 @@ struct listener {
     struct handshakes handshakes;
     struct tls_log log;
     uint64_t counted; // bytes in MEMORY_CONNECTIONS
+    uint64_t shed_ms; // of the next search
     pthread_mutex_t lock;
     // Under the lock:
     struct connection_list held[STATES]; // each ordered by since_ms
-    size_t bytes[STATES];                // the memory of these connections
+    uint32_t counts[STATES];
+    size_t bytes[STATES]; // the memory of these connections
     struct preauth strangers;
 };
 
@@ -97,6 +99,7 @@ hold(struct listener *listener, struct connection *connection, enum state state)
     connection->state = state;
     connection->since_ms = clock_now_ms();
     TAILQ_INSERT_TAIL(&listener->held[state], connection, links);
+    listener->counts[state]++;
     count_input(listener, connection);
 }
 
@@ -106,6 +109,7 @@ static void unlist(struct listener *listener, struct connection *connection)
         handshakes_remove(&listener->handshakes, connection);
     }
     TAILQ_REMOVE(&listener->held[connection->state], connection, links);
+    listener->counts[connection->state]--;
     listener->bytes[connection->state] -= connection->counted_bytes;
     connection->counted_bytes = 0;
 }
@@ -298,6 +302,25 @@ find_oldest(const struct listener *listener, enum state first, enum state last)
     return oldest;
 }
 
+static void maybe_shed(struct listener *listener)
+{
+    if (!memory_must_shed() || clock_now_ms() < listener->shed_ms) {
+        return;
+    }
+    listener->shed_ms = clock_now_ms() + TICK_MS;
+    for (int state = 0; state < SENDING; state++) {
+        struct connection *connection = nullptr;
+        struct connection *next = nullptr;
+        TAILQ_FOREACH_SAFE(connection, &listener->held[state], links, next)
+        {
+            if (limit_must_shed(&connection->share)) {
+                limit_count_closed_connection();
+                evict(listener, connection);
+            }
+        }
+    }
+}
+
 static void enforce_limits(struct listener *listener)
 {
     const struct listener_limits *limits = &listener->limits;
@@ -355,6 +378,7 @@ static struct connection *find_victim(const struct listener *listener)
 }
 
 // True if a connection must close. Also counts their memory; that of strangers has its own limit.
+// So have the requests in progress, which must not keep new clients out.
 static bool is_crowded(struct listener *listener)
 {
     uint32_t count = descriptors_used(DESCRIPTORS_HTTP);
@@ -365,7 +389,8 @@ static bool is_crowded(struct listener *listener)
     return count > smaller(connection_limit_max(), listener->limits.connections) ||
            listener->strangers.count > memory_scale(LIMIT_HTTP_ALL_STRANGERS) ||
            listener->strangers.count > descriptors_pool() / 4 * 3 ||
-           (known_count > CONNECTION_LIMIT_MIN && limit_is_memory_short());
+           (limit_is_memory_short() &&
+            listener->counts[IDLE] + listener->counts[LATER_HEAD] > CONNECTION_LIMIT_MIN);
 }
 
 // Gets back to the limit, which the last accepted connection may exceed. False: not yet possible.
@@ -471,6 +496,7 @@ static void *run(void *context)
         }
         // These close other connections, so they must follow the events.
         enforce_limits(listener);
+        maybe_shed(listener);
         (void)make_room(listener);
         must_accept = accept_all(listener, turn);
         CHECK(pthread_mutex_unlock(&listener->lock) == 0);

@@ -29,6 +29,11 @@ bool refuse_and_close(struct refusal *refusal,
     return false;
 }
 
+bool refuse_claim(struct refusal *refusal, struct limit_claim claim)
+{
+    return refuse(refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
+}
+
 void refusal_take_detail(struct refusal *refusal, struct cs_view message)
 {
     text_copy_printable(message, refusal->detail, sizeof refusal->detail);

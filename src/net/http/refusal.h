@@ -8,6 +8,7 @@
 #define CONSENS_NET_HTTP_REFUSAL_H
 
 #include "base/bytes.h"
+#include "base/limits/resources.h"
 #include "base/status.h"
 
 enum { REFUSAL_DETAIL_BYTES = 320 };
@@ -31,6 +32,9 @@ bool refuse_and_close(struct refusal *refusal,
                       enum cs_status status,
                       const char *format,
                       ...) __attribute__((format(printf, 3, 4)));
+
+/* As refuse(), with 429 and the message of this limit. It counts the refusal. */
+bool refuse_claim(struct refusal *refusal, struct limit_claim claim);
 
 /* Copies an error message, replacing everything but printable ASCII by '?'. */
 void refusal_take_detail(struct refusal *refusal, struct cs_view message);

@@ -6,10 +6,9 @@
 #ifndef CONSENS_NET_HTTP_SERVER_H
 #define CONSENS_NET_HTTP_SERVER_H
 
-#include "net/http/admission.h"
 #include "net/http/listener.h"
 
-enum { SERVER_REGULAR, SERVER_LONG_POLLS, SERVER_POOLS };
+enum { SERVER_WORKERS_MAX = 8 };
 
 struct http {
     const struct settings *settings;
@@ -18,8 +17,8 @@ struct http {
     atomic_bool is_stopping;           // each reply closes its connection
     atomic_bool is_ending;             // the time for replies is over
     _Atomic uint64_t body_deadline_ms;
-    struct admission pools[SERVER_POOLS];
-    struct worker *workers[ADMISSION_LINES_MAX];
+    atomic_uint free_count; // of the requests that admission.h has let in without a share
+    struct worker *workers[SERVER_WORKERS_MAX];
     uint32_t worker_count;
     atomic_uint next_worker; // gets the next connection
     struct listener *listener;

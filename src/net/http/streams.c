@@ -32,7 +32,6 @@
 enum {
     CHUNK_DIGITS = 8,
     TICK_MS = 250,
-    HEARTBEAT_MS = 20 * 1000,
     EVENTS_MAX = 64,
     STREAM_BYTES = 1024, // its state, and the engine's record of its mux stream
     UNSENT_SHARES = 4,   // of the memory for clients
@@ -56,7 +55,6 @@ struct streams {
     struct mux_socket mux;
     struct memo memo;
     uint64_t unsent_bytes; // of all streams, in MEMORY_TRANSFERS
-    uint64_t held_bytes;   // their other memory
     uint64_t starvation;   // a cursor
 };
 
@@ -273,7 +271,6 @@ static void wake(void *owner)
 
 static void begin(struct stream *stream)
 {
-    stream->all->held_bytes += stream->memory.amount;
     mux_stream_open(&stream->source->mux_stream, &stream->all->mux, wake, stream);
     connection_keep_alive(stream->connection, PROBE_S, TCP_USER_TIMEOUT,
                           LIMIT_HTTP_STREAM_UNREAD_MS);
@@ -346,7 +343,7 @@ static void tick(struct streams *all, uint64_t now_ms)
         const char *heartbeat = stream->source->heartbeat;
         bool is_silent = heartbeat != nullptr && stream->has_head &&
                          count_unsent(stream) == 0 &&
-                         now_ms >= stream->active_ms + HEARTBEAT_MS;
+                         now_ms >= stream->active_ms + HTTP_HEARTBEAT_MS;
         next = LIST_NEXT(stream, links);
         if (!tls_check_client(stream->tls, &refusal)) {
             end_with(stream, &refusal);
@@ -364,32 +361,20 @@ static void tick(struct streams *all, uint64_t now_ms)
     }
 }
 
-static bool refuse_claim(struct limit_claim claim, struct refusal *refusal)
-{
-    claim.used = descriptors_used(DESCRIPTORS_STREAMS);
-    return refuse(refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
-}
-
-// The newest streams of the largest holder go first. Their clients may resume on another node.
+// The newest streams go first. Their clients may resume on another node.
 static void maybe_shed(struct streams *all)
 {
-    struct refusal refusal;
-    if (!memory_must_shed(all->held_bytes)) {
-        return;
-    }
-    for (int i = 0; i < SHED_STREAMS && !LIST_EMPTY(&all->running); i++) {
-        struct stream *victim = LIST_FIRST(&all->running);
-        struct stream *other = victim;
-        for (int k = 0; k < SHARE_CANDIDATES && other != nullptr; k++) {
-            victim = share_weight(&other->memory) > share_weight(&victim->memory)
-                         ? other
-                         : victim;
-            other = LIST_NEXT(other, links);
+    struct stream *stream = memory_must_shed() ? LIST_FIRST(&all->running) : nullptr;
+    for (int count = 0; stream != nullptr && count < SHED_STREAMS;) {
+        struct stream *next = LIST_NEXT(stream, links);
+        if (limit_must_shed(&stream->memory)) {
+            struct refusal refusal = {};
+            (void)refuse_claim(&refusal, (struct limit_claim){RESOURCE_HTTP_STREAM_MEMORY,
+                                                              .held = &stream->memory});
+            end_with(stream, &refusal);
+            count++;
         }
-        (void)refuse_claim(
-            (struct limit_claim){RESOURCE_HTTP_STREAM_MEMORY, .held = &victim->memory},
-            &refusal);
-        end_with(victim, &refusal);
+        stream = next;
     }
 }
 
@@ -415,7 +400,6 @@ static void destroy_ended(struct streams *all)
         LIST_REMOVE(stream, links);
         memory_count(MEMORY_TRANSFERS, &all->unsent_bytes,
                      all->unsent_bytes - stream->counted_bytes);
-        all->held_bytes -= stream->memory.amount;
         uint64_t counted_bytes = stream->memory.amount;
         memory_count(MEMORY_CONNECTIONS, &counted_bytes, 0);
         limit_return(&stream->memory);
@@ -465,9 +449,10 @@ static void *run(void *context)
     struct epoll_event events[EVENTS_MAX];
     uint64_t ticked_ms = 0;
     while (!atomic_load(&all->is_ending)) {
-        int wait_ms = LIST_EMPTY(&all->running) ? -1 : TICK_MS;
-        bool has_work = all->mux.may_have_input || memory_must_shed(all->held_bytes);
-        int count = epoll_wait(all->poll, events, EVENTS_MAX, has_work ? 0 : wait_ms);
+        int wait_ms = memory_must_shed() ? LIMIT_SHED_MS : TICK_MS;
+        wait_ms = LIST_EMPTY(&all->running) ? -1 : wait_ms;
+        int count = epoll_wait(all->poll, events, EVENTS_MAX,
+                               all->mux.may_have_input ? 0 : wait_ms);
         for (int i = 0; i < count; i++) {
             struct stream *stream = events[i].data.ptr;
             if (stream == nullptr) {
@@ -527,7 +512,6 @@ void streams_stop(struct streams **streams)
     atomic_store(&all->is_ending, true);
     CHECK(eventfd_write(all->waker, 1) == 0);
     CHECK(pthread_join(all->thread, nullptr) == 0);
-    CHECK(all->held_bytes == 0);
     (void)close(all->poll);
     (void)close(all->waker);
     (void)pthread_mutex_destroy(&all->lock);
@@ -548,9 +532,10 @@ bool streams_add(struct streams *streams,
                   (connection->tls != nullptr ? TLS_STATE_BYTES : 0)};
     const struct limit_claim file = {RESOURCE_HTTP_STREAMS,
                                      {address, .user = source->user},
-                                     .use = DESCRIPTORS_STREAMS};
+                                     .use = DESCRIPTORS_STREAMS,
+                                     .used = descriptors_used(DESCRIPTORS_STREAMS)};
     if (!limit_allows(&memory)) {
-        return refuse_claim(memory, refusal);
+        return refuse_claim(refusal, memory);
     }
     struct share place;
     int descriptor = limit_take(&file, &place)
@@ -558,7 +543,7 @@ bool streams_add(struct streams *streams,
                          : -1;
     if (descriptor < 0) {
         limit_return(&place);
-        return refuse_claim(file, refusal);
+        return refuse_claim(refusal, file);
     }
     socket_memory_remove(connection->descriptor);
     socket_memory_add(descriptor);

@@ -7,9 +7,9 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/limits/memory.h"
 
 #include <pthread.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -17,30 +17,23 @@
 
 enum {
     EVENTS_MAX = 256,
-    TICK_MS = 100, // the precision of the deadlines; input wakes a worker at once
+    TICK_MS = 100,      // the precision of the deadlines; input wakes a worker at once
+    DORMANT_TICKS = 10, // between the turns of a long poll
     // A busy client's next request arrives within this time. Later, the listener holds its
     // connection, under the limits for idle ones.
     LINGER_MS = 100,
     KEPT_INPUT_BYTES_MAX = 8 * 1024,
-    // Jobs in no pool, beyond the two times server/http/threads that may wait for the cluster.
-    // Further heads wait unparsed. Logins have their own limit.
-    UNPOOLED_RESERVE = 256,
+    // Jobs without admission, beyond the two times server/http/threads that may wait for the check
+    // of a credential. Further heads wait unparsed. Logins have their own limit.
+    UNADMITTED_RESERVE = 256,
     GATHER_REQUESTS_MIN = 5, // with fewer in progress, a further one is rarely there
     GATHERS_MAX = 3,         // in a turn, because each delays the requests before it
-    FRONTS = 2,
 };
 
 enum state { READY, BUSY, KEPT }; // of a connection
 
-struct front {
-    const struct http_handler *handler; // NULL: the node does not have its port
-    void *context;
-    bool has_event;
-};
-
 struct worker {
     struct job_host host; // must come first
-    struct front fronts[FRONTS];
     int poll;
     int waker; // eventfd
     pthread_mutex_t lock;
@@ -50,13 +43,14 @@ struct worker {
     struct connection_list kept;  // after a reply; oldest first
     struct job_list jobs;
     uint32_t job_count;
-    // The jobs that can run. Those in no pool, such as health checks, do not wait for the others.
+    // The jobs that can run. Those without admission, such as health checks, do not wait for others.
     struct job_list urgent;
     struct job_list runnable;
     struct job_list heavy; // nor do small requests wait for all of these
     uint64_t heavy_us;     // until then they yield, for as long as they last ran (Q6)
     uint64_t now_ms;       // of the turn
     uint64_t tick_ms;
+    uint32_t tick_count;
     uint64_t parse_until_us;
     uint32_t gather_count; // in this turn
 };
@@ -153,9 +147,9 @@ static void wake(struct http_client *client)
 {
     struct job *job = (struct job *)client;
     struct worker *worker = (struct worker *)job->host;
-    struct job_list *list = client->is_heavy             ? &worker->heavy
-                            : job->place.line == nullptr ? &worker->urgent
-                                                         : &worker->runnable;
+    struct job_list *list = client->is_heavy    ? &worker->heavy
+                            : !job->is_admitted ? &worker->urgent
+                                                : &worker->runnable;
     if (job->run_list != list) {
         unschedule(job);
         job->run_list = list;
@@ -221,22 +215,6 @@ void worker_serve(struct worker *worker,
     run(worker, job);
 }
 
-// Returns whether requests still wait.
-static bool admit_waiting(struct worker *worker)
-{
-    bool has_waiting = false;
-    for (size_t i = 0; i < SERVER_POOLS; i++) {
-        struct admission_queue *line = &worker->host.lines[i];
-        struct place *place = nullptr;
-        bool is_due = admission_is_due(line, worker->now_ms);
-        while (is_due && (place = admission_next(line)) != nullptr) {
-            wake((void *)((char *)place - offsetof(struct job, place)));
-        }
-        has_waiting = has_waiting || !TAILQ_EMPTY(&line->waiting);
-    }
-    return has_waiting;
-}
-
 static void run_some(struct worker *worker, struct job_list *list)
 {
     uint64_t until_us = TAILQ_EMPTY(list) ? 0 : clock_now_us() + HTTP_TURN_US;
@@ -287,27 +265,19 @@ take_event(struct worker *worker, struct connection *connection, uint32_t events
     }
 }
 
-// Returns whether a front has more to do.
-static bool advance_fronts(struct worker *worker)
-{
-    bool has_more = false;
-    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != nullptr; i++) {
-        struct front *front = &worker->fronts[i];
-        has_more = front->handler->advance(worker->host.sessions[i], front->has_event) ||
-                   has_more;
-        front->has_event = false;
-    }
-    return has_more;
-}
-
 static void tick(struct worker *worker)
 {
     struct job *job = nullptr;
     struct connection *oldest = nullptr;
     worker->tick_ms = worker->now_ms + TICK_MS;
+    const bool wakes_all = ++worker->tick_count % DORMANT_TICKS == 0 ||
+                           atomic_load(&worker->host.http->is_stopping) ||
+                           memory_must_shed();
     TAILQ_FOREACH(job, &worker->jobs, links)
     {
-        wake(&job->client);
+        if (wakes_all || !job_is_dormant(job)) {
+            wake(&job->client);
+        }
     }
     while ((oldest = TAILQ_FIRST(&worker->kept)) != nullptr &&
            worker->now_ms - oldest->since_ms >= LINGER_MS) {
@@ -318,28 +288,21 @@ static void tick(struct worker *worker)
 
 static bool can_parse(const struct worker *worker)
 {
-    const struct admission_queue *lines = worker->host.lines;
-    uint32_t unpooled_count = worker->job_count - worker->host.login_count -
-                              lines[SERVER_REGULAR].count -
-                              lines[SERVER_LONG_POLLS].count;
+    const struct job_host *host = &worker->host;
     return !TAILQ_EMPTY(&worker->ready) &&
-           unpooled_count <
-               2 * worker->host.http->settings->http_threads + UNPOOLED_RESERVE;
+           worker->job_count - host->login_count - host->admitted_count <
+               2 * host->http->settings->http_threads + UNADMITTED_RESERVE;
 }
 
 // Sends the requests of the last turn. Returns the timeout for epoll_wait().
 static int prepare_wait(struct worker *worker)
 {
-    bool has_more = advance_fronts(worker);
-    bool has_waiting = admit_waiting(worker);
+    bool has_more = http_sessions_advance(&worker->host.sessions);
     bool is_busy = worker->job_count > 0 || !TAILQ_EMPTY(&worker->ready);
     atomic_store(&worker->is_busy, is_busy);
     if (has_more || !TAILQ_EMPTY(&worker->urgent) || !TAILQ_EMPTY(&worker->runnable) ||
         !TAILQ_EMPTY(&worker->heavy) || can_parse(worker)) {
         return 0;
-    }
-    if (has_waiting) {
-        return ADMISSION_RETRY_MS;
     }
     if (!is_busy && TAILQ_EMPTY(&worker->kept)) {
         return -1;
@@ -356,8 +319,8 @@ static void take_events(struct worker *worker, int timeout_ms)
         void *source = events[i].data.ptr;
         if (source == nullptr) {
             take_given(worker);
-        } else if (source == &worker->fronts[0] || source == &worker->fronts[1]) {
-            ((struct front *)source)->has_event = true;
+        } else if ((uintptr_t)source - (uintptr_t)worker < sizeof *worker) {
+            *(bool *)source = true; // of a session
         } else {
             take_event(worker, source, events[i].events);
         }
@@ -367,7 +330,7 @@ static void take_events(struct worker *worker, int timeout_ms)
 void worker_turn(struct worker *worker)
 {
     take_events(worker, prepare_wait(worker));
-    (void)advance_fronts(worker);
+    (void)http_sessions_advance(&worker->host.sessions);
     if (worker->now_ms >= worker->tick_ms) {
         tick(worker);
     }
@@ -399,7 +362,7 @@ static bool has_time_to_parse(struct worker *worker)
 static void maybe_gather(struct worker *worker)
 {
     if (TAILQ_EMPTY(&worker->ready) && worker->gather_count < GATHERS_MAX &&
-        worker->host.lines[SERVER_REGULAR].count >= GATHER_REQUESTS_MIN &&
+        atomic_load(&worker->host.http->free_count) >= GATHER_REQUESTS_MIN &&
         has_time_to_parse(worker)) {
         worker->gather_count++;
         take_events(worker, 0);
@@ -420,20 +383,13 @@ struct connection *worker_await_head(struct worker *worker)
 
 /* ---- starting and stopping --------------------------------------------------------- */
 
-struct worker *worker_new(struct http *http, uint32_t index)
+struct worker *worker_new(struct http *http)
 {
     struct worker *worker = alloc_bytes(sizeof *worker);
-    *worker = (struct worker){
-        .host.http = http,
-        .fronts = {{.handler = http->fronts.handler, .context = http->fronts.context},
-                   {.handler = http->fronts.etcd_handler,
-                    .context = http->fronts.etcd_context}},
-        .poll = epoll_create1(EPOLL_CLOEXEC),
-        .waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
-        .lock = PTHREAD_MUTEX_INITIALIZER};
-    for (size_t i = 0; i < SERVER_POOLS; i++) {
-        admission_init_line(&worker->host.lines[i], &http->pools[i], index);
-    }
+    *worker = (struct worker){.host.http = http,
+                              .poll = epoll_create1(EPOLL_CLOEXEC),
+                              .waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                              .lock = PTHREAD_MUTEX_INITIALIZER};
     TAILQ_INIT(&worker->given);
     TAILQ_INIT(&worker->ready);
     TAILQ_INIT(&worker->kept);
@@ -450,11 +406,7 @@ struct worker *worker_new(struct http *http, uint32_t index)
 
 void worker_begin(struct worker *worker)
 {
-    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != nullptr; i++) {
-        struct front *front = &worker->fronts[i];
-        worker->host.sessions[i] =
-            front->handler->open(front->context, worker->poll, front);
-    }
+    http_sessions_open(&worker->host.sessions, &worker->host.http->fronts, worker->poll);
 }
 
 static void drop_all(const struct worker *worker, struct connection_list *list)
@@ -474,9 +426,7 @@ void worker_end(struct worker *worker)
     }
     drop_all(worker, &worker->ready);
     drop_all(worker, &worker->kept);
-    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != nullptr; i++) {
-        worker->fronts[i].handler->close(worker->host.sessions[i]);
-    }
+    http_sessions_close(&worker->host.sessions);
     buffer_fini(&worker->host.out);
 }
 

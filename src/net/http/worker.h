@@ -10,7 +10,7 @@
 #include "net/http/job.h"
 
 /* Main. NULL: no descriptor is available. */
-struct worker *worker_new(struct http *http, uint32_t index);
+struct worker *worker_new(struct http *http);
 /* Main, once its thread has ended or if it never had one. Accepts NULL. */
 void worker_destroy(struct worker **worker);
 

@@ -20,16 +20,15 @@ bool etcd_port_start(struct etcd_port *port,
     }
     port->etcd = etcd_new(zmq_context, settings, progress);
     port->gateway = gateway_new(port->etcd, settings);
+    fronts->etcd_handler = &gateway_handler;
+    fronts->etcd_context = port->gateway;
     port->grpc = grpc_start(&(struct grpc_setup){
         .etcd = port->etcd,
         .progress = progress,
-        .handler = &gateway_handler,
-        .handler_context = port->gateway,
-        .requests_max = settings->http_threads,
+        .fronts = fronts,
+        .asking_max = settings->http_threads / 2,
         .thread_count = settings->thread_count,
         .has_strangers = settings_security(settings) == SETTINGS_SECURE});
-    fronts->etcd_handler = &gateway_handler;
-    fronts->etcd_context = port->gateway;
     fronts->take_h2 = grpc_take;
     fronts->h2_context = port->grpc;
     return port->grpc != nullptr;

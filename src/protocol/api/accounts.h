@@ -33,7 +33,7 @@ struct permission {
         end; // empty: only the key; one zero byte: the key and all that follow it
 };
 
-enum auth_action { // the log stores these numbers
+enum auth_action : uint32_t { // the log stores these numbers
     AUTH_ENABLE = 1,
     AUTH_DISABLE,
     AUTH_SET_KEY, // gives the state a key for login tokens, unless it has one
@@ -57,7 +57,7 @@ enum auth_secret : uint32_t { // the meaning of auth_change.secret
 };
 
 struct auth_change { // the value of auth_change (protocol/wire/auth_change.h)
-    uint32_t action; // enum auth_action
+    enum auth_action action;
     struct cs_view user;
     struct cs_view role;
     enum auth_secret secret_kind;

@@ -281,7 +281,7 @@ enum op_target { // of an HTTP request
     USER_OPS(X) ETCD_OPS(X) AUTH_OPS(X) MEMBER_OPS(X)
 // clang-format on
 
-enum op {
+enum op : uint32_t {
 #define X(NAME, name, number, ...) OP_##NAME = (number),
     OPS(X)
 #undef X

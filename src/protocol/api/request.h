@@ -49,8 +49,8 @@ struct listing {          // the options of a list
     bool counts;          // the result counts the keys of this and all further pages
 };
 
-struct operation {   // fields that its row in ops.h does not take are empty or 0
-    uint32_t number; // enum op
+struct operation { // fields that its row in ops.h does not take are empty or 0
+    enum op number;
     struct prefix_options scope; // never in the log
     uint16_t flags;              // enum operation_flags
     struct cs_view key;
@@ -66,7 +66,7 @@ struct operation {   // fields that its row in ops.h does not take are empty or 
     struct listing listing;
 };
 
-enum command_condition {
+enum command_condition : uint32_t {
     COMMAND_ALWAYS = 0,
     COMMAND_IF_ABSENT,
     COMMAND_IF_EXISTS,
@@ -79,7 +79,7 @@ enum command_condition {
 struct command {
     struct operation op;
     struct cs_view branches; // of OP_TXN, packed
-    uint32_t condition;      // enum command_condition
+    enum command_condition condition;
     // Set by the service with `user` (U9): that of an account's password, or GENERATION_ANY.
     // 0: a token's user, or a caller without a credential.
     uint32_t generation;
@@ -99,7 +99,7 @@ struct command {
 // The amount of a `permit` by which etcd's API reports that it has sent a whole backup.
 enum { PERMIT_BACKUP_SENT = 2 };
 
-enum request_consistency { REQUEST_LINEARIZABLE = 0, REQUEST_LOCAL = 1 };
+enum request_consistency : uint32_t { REQUEST_LINEARIZABLE = 0, REQUEST_LOCAL = 1 };
 
 // How far the node has recorded an order (engine/service/admin/orders.h).
 enum order_step : uint8_t { ORDER_NEW = 0, ORDER_UNLOGGED, ORDER_RECORDED };
@@ -135,8 +135,8 @@ struct undoing {
 struct request {
     uint64_t ticket; // the caller's id for this request; the response repeats it
     struct command command;
-    struct caller caller;   // set by the front, never by a client
-    uint32_t consistency;   // enum request_consistency
+    struct caller caller; // set by the front, never by a client
+    enum request_consistency consistency;
     uint64_t min_revision;  // a read waits until this node has it; 0: any
     uint64_t snapshot_slot; // asks for a part of this snapshot; 0: of a new one
     uint64_t offset;        // of that part

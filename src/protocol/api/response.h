@@ -44,11 +44,13 @@ struct key_result {
     uint64_t count;
 };
 
+enum kv_reason : uint8_t; // engine/kv/txn/refusal_reason.h
+
 /* The path that a transaction took. All 0: unknown. */
 struct txn_trace {
-    uint8_t branch;     // the branch whose conditions held, from 1
-    uint8_t cause;      // enum kv_reason: why its operations were refused
-    uint16_t operation; // the refused operation, from 1; 0: all of them together
+    uint8_t branch;       // the branch whose conditions held, from 1
+    enum kv_reason cause; // why its operations were refused
+    uint16_t operation;   // the refused operation, from 1; 0: all of them together
 };
 
 /* The changes that a write has made to the state. */

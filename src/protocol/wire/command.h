@@ -61,10 +61,16 @@ bool batch_take(struct reader *reader,
 void level_pack(struct cs_buffer *out, uint32_t level);
 bool level_unpack(struct cs_view payload, uint32_t *out_level);
 
+enum kv_credentials : uint32_t {
+    KV_NO_CREDENTIALS,
+    KV_TOKENS,
+    KV_ALL_CREDENTIALS, // etcd's users too
+};
+
 // The first entry of an adoption (M8), or of a cluster that an order has founded empty (C10).
 struct jump {
-    uint64_t revision;    // to which the state's rises
-    uint32_t credentials; // to suspend: enum kv_credentials. Any but 0 needs level 8
+    uint64_t revision;               // to which the state's rises
+    enum kv_credentials credentials; // to suspend. Any but none needs level 8
 };
 
 /* Likewise for a slot with a jump. */

@@ -15,7 +15,7 @@ as() { curl -sS -m 20 -o /dev/null -w '%{http_code}' --oauth2-bearer "$(<"$1.tok
 curl -s --parallel --parallel-immediate --parallel-max 100 -w '%{stderr}%{http_code}\n' --oauth2-bearer "$(<busy.token)" \
     "$(url 0)/busy/[1-100]?consistency=local&min-revision=9000000000000000000&timeout=15s" >/dev/null 2>waits &
 waiting=($!)
-until_true 10 grep -q 429 waits
+until_true 10 grep -qs 429 waits
 is 'the user that holds the open files is refused' 0 $?
 
 status=$(as pay -XPOST -d '{"key":"cGF5L2s="}' "https://127.0.0.1:${etcd_ports[0]}/v3/kv/put")

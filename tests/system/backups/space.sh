@@ -2,6 +2,8 @@
 # Backup runs on a volume that is short of space, over both kinds of endpoint.
 # needs: root
 # FILE_SYSTEM (tmpfs) may be ext4, xfs or btrfs, which free space later.
+# long backups-ext4: FILE_SYSTEM=ext4
+# long backups-xfs: FILE_SYSTEM=xfs
 [ -n "${IS_CONTAINED:-}" ] || IS_CONTAINED=1 exec unshare -mnpf --mount-proc --kill-child bash "$0"
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"

@@ -2,6 +2,9 @@
 # needs: root
 # Another program fills the volumes of all nodes, and takes whatever becomes free. Clients notice nothing (W9).
 # FILE_SYSTEMS names those of the three nodes, and PAUSE the seconds between that program's attempts.
+# long own-space-ext4: FILE_SYSTEMS='ext4 ext4 ext4'
+# long own-space-xfs: FILE_SYSTEMS='xfs xfs xfs'
+# long own-space-btrfs: FILE_SYSTEMS='btrfs btrfs btrfs'
 [ -n "${is_inside:-}" ] || exec unshare --mount env is_inside=1 bash "$0"
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"

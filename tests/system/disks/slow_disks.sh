@@ -7,6 +7,7 @@
 #   SIGSTOP    1.3     3.1     6.7     9.2  20
 #   SIGTERM    0.9     2.0     5.0     9.1  24
 # needs: more time; quicker: members/unfit_voters.sh, and the slow disks of the simulator
+# long slow-disks: SYNC_MS=2000 FAULTS=all
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 

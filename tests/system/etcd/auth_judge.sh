@@ -5,6 +5,8 @@
 #    SEED=7 REQUESTS=20000 bash tests/system/etcd/auth_judge.sh
 #
 # ETCD=testing takes the etcd of Debian testing, and ETCD=DIRECTORY the one in there, instead of the installed one.
+# long judge-auth: REQUESTS=20000
+# long judge-auth-newer: ETCD=testing SEED=2 REQUESTS=20000
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 with_threads 4

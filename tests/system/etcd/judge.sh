@@ -5,6 +5,10 @@
 #    SEED=7 REQUESTS=100000 bash tests/system/etcd/judge.sh
 #
 # ETCD=testing takes the etcd of Debian testing, and ETCD=DIRECTORY the one in there, instead of the installed one.
+# long judge: REQUESTS=50000
+# long judge-more: SEED=3 REQUESTS=50000
+# long judge-newer: ETCD=testing SEED=2 REQUESTS=50000
+# long judge-newer-more: ETCD=testing SEED=4 REQUESTS=50000
 . "$(dirname "$0")/../lib.sh"
 with_threads 4
 if [ "${ETCD:-}" = testing ]; then ETCD=$("$here/../tools/etcd.sh") || exit 1; fi

@@ -4,6 +4,7 @@
 # FAULTS=all takes six minutes: every node is killed, paused and cut off for longer than Patroni's
 # lease, all are restarted, and the primary crashes.
 # needs: tools
+# long patroni: FAULTS=all
 . "$(dirname "$0")/../lib.sh"
 with_threads 4
 . "$here/lib_faults.sh"

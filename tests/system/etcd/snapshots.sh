@@ -4,6 +4,9 @@
 # FAULTS=all adds the slower cases, and converts the data of all our releases.
 # With KEYS and VALUE_BYTES, it saves only one large store.
 # needs: tools
+# long etcd-snapshots: ETCD_DIRECTORY=testing FAULTS=all
+# long etcd-snapshots-large: KEYS=150000 VALUE_BYTES=7000
+# long etcd-snapshots-many: KEYS=10000000 VALUE_BYTES=16
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 with_threads 4

@@ -2,6 +2,14 @@
 # The programs of config/examples, built against an installation, while nodes and holders fail (trials.py).
 # LANGUAGES may add go. FORM=long uses a secure cluster and more faults. FORM=broken expects each variant of broken.py to fail.
 # needs: tools
+# long examples-c: FORM=long LANGUAGES=c
+# long examples-broken-c: FORM=broken LANGUAGES=c
+# long examples-python: FORM=long LANGUAGES=python
+# long examples-broken-python: FORM=broken LANGUAGES=python
+# long examples-javascript: FORM=long LANGUAGES=javascript
+# long examples-broken-javascript: FORM=broken LANGUAGES=javascript
+# long examples-go: FORM=long LANGUAGES=go
+# long examples-broken-go: FORM=broken LANGUAGES=go
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 read -ra languages <<<"${LANGUAGES:-c python javascript}"

@@ -4,7 +4,6 @@ Prints a line WHAT|EXPECTED|GOT for each check.
 """
 import os
 import resource
-import selectors
 import socket
 import struct
 import sys
@@ -66,25 +65,13 @@ def put_over_zeromq(key):
         return msgpack.unpackb(dealer.recv())[1]
 
 
-def fill_pool(what, line):
-    """Sends one request too many, and returns the admitted ones once that is refused."""
-    waiting = [send(connect(), line) for _ in range(THREADS + 1)]
-    with selectors.DefaultSelector() as selector:
-        for connection in waiting:
-            selector.register(connection, selectors.EVENT_READ)
-        refused = selector.select(30)[0][0].fileobj
-    check(f"of 257 {what}, one is refused", 429, status(refused))
-    waiting.remove(refused)
-    return waiting
-
-
 def hold_requests():
-    polls = fill_pool("long polls", "GET /awaited?wait=60s")
-    check("long polls need no threads", True, has_few_threads())
-    reads = fill_pool("blocking reads", "GET /awaited?consistency=local&min-revision=1&timeout=60s")
-    check("the node is live meanwhile", 200, status(send(connect(), "GET /-/live")))
+    polls = [send(connect(), "GET /awaited?wait=60s") for _ in range(2 * THREADS)]
+    reads = [send(connect(), "GET /awaited?consistency=local&min-revision=1&timeout=60s") for _ in range(2 * THREADS)]
+    check("the node is live while more requests wait than it has threads", 200, status(send(connect(), "GET /-/live")))
+    check("they need no threads", True, has_few_threads())
     check("the awaited key is written", "created", put_over_zeromq(b"awaited"))
-    check("all others see it", 2 * THREADS, sum(status(one) == "200" for one in polls + reads))
+    check("all of them see it", 4 * THREADS, sum(status(one) == "200" for one in polls + reads))
 
 
 def hold_connections():

@@ -4,6 +4,7 @@
 # With FAULTS=all, every member leads and is replaced in turn, the nodes restart after each procedure, and the secure
 # cluster gets new certificates too.
 # needs: tools
+# long maintenance: FAULTS=all
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/maintenance/lib.sh

@@ -2,6 +2,7 @@
 # server/rejoin (Z14): a cluster shrinks and grows again on the old data directories.
 # FAULTS=all adds a cluster of one that is lost, replaced and restored.
 # needs: more time; quicker: test_start_table.c and `sim --starts`
+# long rejoin: FAULTS=all
 . "$(dirname "$0")/../lib.sh"
 free_ports 5
 cd "$work" || exit 1

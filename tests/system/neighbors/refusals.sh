@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # needs: time; quicker: test_limits_shares.c
 # A node that runs out of a resource refuses callers as refusals.txt records. That file explains ROWS and REWRITE.
+# long refusals: ROWS='*'
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # needs: tools
 # When watches, long polls, connections or logins run out, the caller that holds most is refused first (B5).
+# long shares: SHARES=''
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 

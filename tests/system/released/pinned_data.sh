@@ -2,6 +2,7 @@
 # The secure directories and the backup that a release wrote give the results that it gave (tests/released/0.*).
 # RELEASES names the folders.
 # needs: time; quicker: test_released_formats.c
+# long data-of-older: RELEASES='0.6.0 0.7.0 0.8.0 0.9.0'
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 same=$here/../released/same

@@ -2,6 +2,7 @@
 # An order that loses its command or a node at any point is finished by repeating it, and never acts later by itself (C11).
 # Each of ROUNDS rounds (4) kills at a moment that follows from SEED.
 # needs: time; quicker: `sim --starts`
+# long bootstrap-crashes: ROUNDS=60
 # shellcheck source=tests/system/restores/lib_orders.sh
 . "$(dirname "$0")/lib_orders.sh"
 RANDOM=${SEED:-1}

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `consens recover` reads the data directories of all released formats (tests/released), and gives their whole state.
 # These are the oldest and the newest; FORMATS=all takes those between them too.
+# long recover-older: FORMATS=all
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1

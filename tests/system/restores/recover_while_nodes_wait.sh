@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Empty nodes that wait for a cluster without a quorum join its recovery by themselves (Z10).
 # FAULTS=all tries each survivor with each way to join and to recover, which takes some minutes.
+# long waiting-nodes: FAULTS=all
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/lib.sh"
 

@@ -2,6 +2,7 @@
 # needs: tools
 # Snapshots of a real etcd are restored: keys, leases, watchers, and jumps (C9, C10).
 # ETCD=DIRECTORY names the programs of another release, such as those of tests/tools/etcd.sh.
+# long restore-newer-etcd: ETCD=$(tests/tools/etcd.sh)
 PATH=${ETCD:+$ETCD:}$PATH
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/lib.sh"

@@ -2,6 +2,7 @@
 # Runs the commands of going-back.md as they are written, with KEYS keys (3000): on three nodes, and on one that
 # starts as etcd with TLS, users and no native port.
 # needs: tools
+# long undo: KEYS=100000
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1
@@ -103,16 +104,18 @@ etcdctl snapshot save keys.snapshot >out 2>&1
 etcdctl del app/ --prefix --command-timeout 1m >out
 ruin
 find_revision "user=root address=127.0.0.1 deleted=$keys"
-like 'undo names the setting of the native port' CONSENS_CLIENT "$(consens undo "$revision" --endpoints "$at" 2>&1)"
-undo 'as etcd' '^etcdctl get' 'import .*--endpoints'
+export CONSENS_ENDPOINTS=$at
+like 'undo has a preview at the client URL' "^$((keys - 2)) to create" "$(consens undo "$revision" 2>/dev/null | tail -n 1)"
+use_etcdctl() { etcdctl get app/ --prefix --rev $((revision - 1)) -w json --command-timeout 1m >deleted.json; }
+undo 'as etcd' '^consens export .*--revision' '^consens import deleted' use_etcdctl
 printf 'version("apps") = "0"\n\ndel apps\n\ndel app/ --prefix\n\n' | etcdctl txn --command-timeout 1m >out
 find_revision "deleted=$((keys - 1))"
 etcdctl put app/newer new >out
-undo 'as etcd, from a snapshot' '^consens export .*--from' 'import .*--endpoints'
+undo 'as etcd, from a snapshot' '^consens export .*--from' '^consens import deleted'
 
 # ---- a snapshot that etcd wrote
 kill_nine 0
-unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
+unset CONSENS_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
 ETCDCTL_ENDPOINTS=$(url 1)
 spawn_with_new_log 1 etcd --data-dir real --listen-client-urls "$(url 1)" --advertise-client-urls "$(url 1)" \
     --listen-peer-urls "$(url 2)"

@@ -2,6 +2,7 @@
 # `rollback`, `undo` and the hint of `clear` on a secure node.
 # KEYS (2500) sizes the large case.
 # needs: time; quicker: test_kv_undo.c
+# long rollback: KEYS=100000
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" && free_ports 1 && mkdir tmp || exit 1

@@ -3,6 +3,7 @@
 # corrections. An interrupted procedure of this build leaves the old keys or the new (tests/released/starts/README.md).
 # This runs a fixed sample; FAULTS=all runs the whole matrix.
 # needs: root
+# long interrupted: FAULTS=all
 export TMPDIR=/dev/shm
 # shellcheck disable=SC2034 # for lib.sh
 wants_memory=yes

@@ -2,6 +2,7 @@
 # An operator who does what the messages of a swap say keeps every acknowledged write (C12 to C14, Z18).
 # PARTS chooses among the functions below; `all` adds the rarer ones.
 # needs: more time; quicker: swap/refusals.sh and test_start_table.c
+# long swap-advice: PARTS=all
 # shellcheck disable=SC2119 # stop often takes no argument
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"

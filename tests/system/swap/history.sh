@@ -2,6 +2,7 @@
 # The swap keeps members, keys, leases and users, whichever release of etcd wrote the files and whatever the cluster's past.
 # CELLS has patterns for the cells of history.py: CELLS='*' runs the whole table.
 # needs: tools
+# long swap-history: CELLS='*'
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1

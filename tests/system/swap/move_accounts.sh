@@ -2,6 +2,7 @@
 # needs: tools
 # etcd's users, passwords and rights move to consens and back, in snapshots (U7).
 # ETCD=DIRECTORY names the programs of another release. USERS=N adds that many with long names.
+# long accounts-newer-etcd: ETCD=$(tests/tools/etcd.sh) USERS=1000
 PATH=${ETCD:+$ETCD:}$PATH
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"

@@ -3,6 +3,7 @@
 # The cluster must then serve with all members and the last acknowledged write (C12).
 # FAULTS=all tries each cause in each state; CAUSES and STATES then choose a part.
 # needs: tools
+# long swap-refusals: FAULTS=all
 # shellcheck disable=SC2119,SC2317 # stop often takes no argument; step calls functions by name
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"

@@ -2,6 +2,8 @@
 # A node that starts as etcd takes over etcd's directory, or refuses it with a remedy that works (C12, C13).
 # FAULTS=all adds damaged files, restores, members that differ, and changes of members.
 # needs: tools
+# long takeover: FAULTS=all
+# long takeover-newer-etcd: ETCD_BIN=$(tests/tools/etcd.sh) FAULTS=all
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 with_threads 4

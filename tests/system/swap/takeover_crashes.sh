@@ -3,6 +3,9 @@
 # starts in its place, it has all data too, and a later takeover has the writes that etcd took meanwhile.
 # It tries a few calls of the move. FAULTS=all tries every call, on one member and on three; PARTS chooses among these.
 # needs: tools
+# long takeover-crashes: FAULTS=all PARTS='crash renames full'
+# long takeover-failures: FAULTS=all PARTS='broken three'
+# long takeover-fetches: FAULTS=all PARTS='lagging left'
 # shellcheck disable=SC2119 # stop takes no argument here
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"

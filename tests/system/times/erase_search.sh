@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Searches responses, backups and files for erased values: ROUNDS (3) rounds of the seed SEED (1).
 # needs: time; erase.sh has the single cases
+# long erase-search: ROUNDS=40
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1

@@ -3,6 +3,7 @@
 # do not hold up a put on their connection. CONNECTIONS=17500 needs 20,000 open files: one address
 # gets none of the reserve (B5).
 # needs: more time; quicker: 54_watch.sh and http/many_connections.sh
+# long many-watches: CONNECTIONS=17500 WATCHES=500000
 . "$(dirname "$0")/../lib.sh"
 with_threads 4
 

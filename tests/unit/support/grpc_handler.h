@@ -87,7 +87,7 @@ static enum http_step json_plan(void *state, struct http_plan *out)
         *out = (struct http_plan){.body_name = "request", .is_stranger = true};
         return HTTP_STEP_DONE;
     }
-    *out = (struct http_plan){.pool = HTTP_POOL_REGULAR,
+    *out = (struct http_plan){.wait = HTTP_WAITS_BRIEFLY,
                               .body_name = "request",
                               .body_bytes_max = JSON_BODY_BYTES_MAX};
     return json_waits(exchange, exchange->request->is_stranger && fake_json.is_held)

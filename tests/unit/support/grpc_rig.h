@@ -22,8 +22,10 @@
 
 enum { RIG_VALUE_BYTES = 2 * 1024 * 1024, RIG_BUSY_REQUESTS = 4, RIG_REQUESTS_MAX = 4 };
 
-static const struct grpc_setup rig_setup = {.handler = &fake_handler,
-                                            .requests_max = RIG_REQUESTS_MAX};
+static const struct http_fronts fake_fronts = {.handler = &fake_handler,
+                                               .etcd_handler = &fake_handler};
+static const struct grpc_setup rig_setup = {.fronts = &fake_fronts,
+                                            .asking_max = RIG_REQUESTS_MAX / 2};
 
 struct etcd_call {
     TAILQ_ENTRY(etcd_call) links;
@@ -295,12 +297,11 @@ static void rig_fini(struct grpc_session *session)
     session_fini(session);
     CHECK(thread_state->memory_bytes == 0 && thread_state->strangers_bytes == 0 &&
           thread_state->taken[QUOTA_RESERVED] == 0);
-    CHECK(thread_state->lasting_bytes == 0 && thread_state->standing_bytes == 0 &&
+    CHECK(thread_state->lasting_bytes == 0 && session->standing_bytes == 0 &&
           thread_state->stream_count == 0);
     CHECK(TAILQ_EMPTY(&thread_state->ready) && TAILQ_EMPTY(&thread_state->waiting) &&
           TAILQ_EMPTY(&thread_state->dirty));
-    CHECK(thread_state->taken[QUOTA_POOLED] == 0 &&
-          thread_state->taken[QUOTA_ASKING] == 0);
+    CHECK(thread_state->taken[QUOTA_ASKING] == 0);
     thread_state_fini(thread_state);
     CHECK(fake.link_count == 0 && fake.call_count == 0);
 }

@@ -144,7 +144,7 @@ static enum auth_verdict change_account(struct kv *kv, const struct auth_change 
     if (account == nullptr) {
         return AUTH_NO_USER;
     }
-    switch (change->action) {
+    switch ((int)change->action) {
     case AUTH_USER_PASSWORD:
         return set_password(kv, account, change->secret);
     case AUTH_USER_GRANT:
@@ -235,7 +235,7 @@ static enum auth_verdict change_permissions(struct kv *kv,
 
 static enum auth_verdict apply(struct kv *kv, const struct auth_change *change)
 {
-    switch (change->action) {
+    switch ((int)change->action) {
     case AUTH_ENABLE:
         return enable(kv, change->secret);
     case AUTH_DISABLE:

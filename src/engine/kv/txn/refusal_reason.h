@@ -11,7 +11,7 @@
 
 #include <stdint.h>
 
-enum kv_reason { // append only: stored responses contain these numbers
+enum kv_reason : uint8_t { // append only: stored responses contain these numbers
     REASON_NONE = 0,
     REASON_OWNER_MISSING,
     REASON_OWNER_IS_OWNED,

@@ -75,7 +75,7 @@ struct waiter {
     uint64_t deadline_ms;
     uint64_t slow_ms; // a response from then on is slow (slow_log.h)
     enum waiter_state state;
-    uint32_t operation; // enum op
+    enum op operation;
     uint32_t held_bytes;
     uint16_t place_count; // in its team's share; 0: it is not counted there
     bool is_in_order;     // its deadline is in the list, not in the tree

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/json.h"
+#include "engine/kv/etcd.h"
 #include "engine/paxos/member.h"
 #include "engine/replica/peer_addresses.h"
 #include "engine/service/members/advice.h"
@@ -13,6 +14,7 @@
 #include "engine/service/reports/share_report.h"
 #include "engine/service/results/token_list.h"
 #include "engine/wal/fields.h"
+#include "protocol/wire/announcement.h"
 #include "protocol/wire/traffic.h"
 
 #include <stdio.h>
@@ -252,6 +254,11 @@ write_member(const struct status_facts *facts, uint32_t member_index, struct jso
                       ? facts->overview->reports[member_index].release
                       : nullptr);
     write_address(json, "url", info->http);
+    const struct announcement urls = announcement_unpack(kv_url_of(
+        replica_state(replica), view_of_text(replica_name(replica, member_index))));
+    if (urls.etcd.bytes > 0) {
+        json_put_string(json, "etcd_url", urls.etcd);
+    }
     write_address(json, "client", info->client);
     write_address(json, "client_secure", info->secure);
     write_address(json, "peer", replica_peer_address(replica, member_index));

@@ -419,7 +419,7 @@ bool read_try(const struct replica *replica,
     if (out_response->result.status != CS_OK) {
         return true;
     }
-    switch (read->op.number) {
+    switch ((int)read->op.number) {
     case OP_LIST:
         return try_page(replica, read, memory, work, out_response);
     case OP_TXN:

@@ -17,11 +17,12 @@
 #include "engine/service/watch/watches.h"
 
 enum {
-    FEW_PENDING = 32,  // watches that are checked in each turn
-    CHECK_MS = 10,     // between checks of more, which would slow down every turn
-    RETRY_MS = 200,    // before a cut-off node refuses a new watch of etcd's API
-    TURN_ENDS = 256,   // watches ended per turn: about 1 ms
-    TURN_STOPS = 4096, // the same on a node that stops
+    FEW_PENDING = 32,   // watches that are checked in each turn
+    CHECK_MS = 10,      // between checks of more, which would slow down every turn
+    RETRY_MS = 200,     // before a cut-off node refuses a new watch of etcd's API
+    TURN_ENDS = 256,    // watches ended per turn: about 1 ms
+    TURN_VISITS = 1024, // in search of those to end for lack of memory
+    TURN_STOPS = 4096,  // the same on a node that stops
 };
 
 static bool is_up_to_date(const struct watch_admission *admission)
@@ -114,10 +115,9 @@ static void maybe_end_served(struct watch_admission *admission)
     }
 }
 
-static bool must_shed(const struct watch_admission *admission)
+static bool is_memory_short(const struct watch_admission *admission)
 {
-    return admission->watches->count > 0 &&
-           memory_must_shed(admission->watches->counted_bytes);
+    return admission->watches->count > 0 && memory_must_shed();
 }
 
 static struct limit_claim claim_of(const struct watch_admission *admission)
@@ -126,33 +126,25 @@ static struct limit_claim claim_of(const struct watch_admission *admission)
                                 .node = replica_own_name(admission->replica)};
 }
 
-/*
- * Chooses the watch to end when memory is short: that of the caller who holds the most, so that
- * modest callers keep theirs. Only the newest watches are compared, which bounds the work.
- */
-static struct watcher *find_victim(const struct watches *watches)
-{
-    struct watcher *victim = nullptr;
-    struct watcher *watcher = TAILQ_LAST(&watches->all, watcher_list);
-    uint64_t most = 0;
-    for (int i = 0; i < SHARE_CANDIDATES && watcher != nullptr; i++) {
-        uint64_t weight = share_weight(&watcher->memory);
-        victim = weight > most ? watcher : victim;
-        most = larger(most, weight);
-        watcher = TAILQ_PREV(watcher, watcher_list, all_links);
-    }
-    return victim;
-}
-
-/* The status is retryable, so their clients resume elsewhere. */
+/* Visits the newest watches first. The status is retryable, so their clients resume elsewhere. */
 static void maybe_shed(struct watch_admission *admission)
 {
-    for (int i = 0; i < TURN_ENDS && must_shed(admission); i++) {
-        struct limit_claim claim = claim_of(admission);
-        struct watcher *victim = find_victim(admission->watches);
-        claim.held = &victim->memory;
-        watches_end(admission->watches, victim, CS_OVERLOADED, limit_refuse(&claim).text);
+    struct watches *watches = admission->watches;
+    int end_count = 0;
+    for (int i = 0;
+         i < TURN_VISITS && end_count < TURN_ENDS && is_memory_short(admission); i++) {
+        struct watcher *watcher = watches->shedding != nullptr
+                                      ? watches->shedding
+                                      : TAILQ_LAST(&watches->all, watcher_list);
+        watches->shedding = TAILQ_PREV(watcher, watcher_list, all_links);
+        if (limit_must_shed(&watcher->memory)) {
+            struct limit_claim claim = claim_of(admission);
+            claim.held = &watcher->memory;
+            watches_end(watches, watcher, CS_OVERLOADED, limit_refuse(&claim).text);
+            end_count++;
+        }
     }
+    watches->shedding = is_memory_short(admission) ? watches->shedding : nullptr;
 }
 
 static bool must_stop(const struct watch_admission *admission)
@@ -292,7 +284,7 @@ void admission_flush(struct watch_admission *admission)
 
 uint64_t admission_next_ms(const struct watch_admission *admission)
 {
-    if (must_stop(admission) || must_shed(admission)) {
+    if (must_stop(admission) || is_memory_short(admission)) {
         return replica_now_ms(admission->replica);
     }
     uint64_t end_ms = admission->end_ms == 0 ? UINT64_MAX : admission->end_ms;

@@ -122,6 +122,9 @@ bool watcher_must_wait(const struct watcher *watcher)
 static void forget(struct watches *watches, struct watcher *watcher)
 {
     leave_queue(watcher);
+    if (watches->shedding == watcher) {
+        watches->shedding = TAILQ_PREV(watcher, watcher_list, all_links);
+    }
     TAILQ_REMOVE(&watches->all, watcher, all_links);
     watcher_set_split(watcher, false);
     subscriptions_remove(&watches->subscriptions, &watcher->subscription);

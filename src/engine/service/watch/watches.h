@@ -92,7 +92,9 @@ struct watches {
     uint32_t count;
     uint32_t anonymous_count; // of those, the ones without a credential
     struct watcher_list all;  // by all_links, the newest last; revocation.c rotates it
-    uint64_t counted_bytes;   // in MEMORY_WATCHES
+    struct watcher
+        *shedding;          // of those, the next that admission.c visits; NULL: the last
+    uint64_t counted_bytes; // in MEMORY_WATCHES
     struct watcher_queue pending;     // not admitted yet
     struct watcher_queue due;         // to be served
     struct watcher_queue resyncing;   // to be served within resync_work
