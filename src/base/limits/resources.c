@@ -14,7 +14,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-enum { TIMES_FREE = 2, USUAL = LIMIT_RESERVE_PART, HALF = 2, NONE = 0 };
+enum { TIMES_FREE = 2, USUAL = LIMIT_RESERVE_PART, QUARTER = 4, HALF = 2, NONE = 0 };
 
 enum {                 // capacities that are no fixed number of places
     OF_OWNER = -5,     // the claim has the capacity and its use
@@ -65,7 +65,7 @@ static const struct resource_row {
         "limit of open files. $h"},
     [RESOURCE_PINNED] = {"pinned_connections", PINNED_FILES, USUAL, NEWCOMER,
         "$n has no open files for more connections with streams. $h. Use another node"},
-    [RESOURCE_HTTP_REQUESTS] = {"http_requests", LIMIT_OPEN_FILES, USUAL, NEWCOMER,
+    [RESOURCE_HTTP_REQUESTS] = {"http_requests", LIMIT_OPEN_FILES, QUARTER, NEWCOMER,
         "$n has no open files for more waiting requests: try again, use another node, or "
         "raise its limit of open files. $h"},
     [RESOURCE_POLLS] = {"long_polls", OF_OWNER, USUAL, NEWCOMER,

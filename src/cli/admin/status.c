@@ -10,6 +10,7 @@
 #include "cli/admin/named_node.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/remote/cluster_query.h"
 #include "cli/remote/hints.h"
 #include "cli/remote/local_time.h"
 #include "cli/remote/remote.h"
@@ -406,6 +407,20 @@ static int check_one_cluster(consens_client_t *client, uint32_t timeout_ms)
 }
 
 /* A terminal's table is requested with the same client, so that it is from the same node. */
+/* The address that a member advertises may lead to another cluster. */
+static int check_namesake(const struct remote *remote, consens_client_t *client)
+{
+    const char *name = options_of(remote)->node;
+    if (name == nullptr ||
+        !cluster_query_is_replaced(remote, cluster_query_identify(client))) {
+        return CLI_OK;
+    }
+    log_message("consens status: the node at the address that %s advertises is not in "
+                "this cluster; correct that member's advertised address",
+                name);
+    return CLI_NOT_APPLIED;
+}
+
 int cli_run_status(struct remote *remote)
 {
     uint64_t timeout_ms = CONSENS_TIMEOUT_MS;
@@ -422,6 +437,7 @@ int cli_run_status(struct remote *remote)
         consens_future_t *future = consens_send(client, request);
         const struct consens_answer *answer = consens_future_get(future);
         code = remote_check(remote, answer);
+        code = code == CLI_OK ? check_namesake(remote, client) : code;
         code = code == CLI_OK ? print(remote, client, answer) : code;
         code = code == CLI_OK ? check_one_cluster(client, (uint32_t)timeout_ms) : code;
         consens_future_destroy(&future);

@@ -350,6 +350,7 @@ static bool is_from_etcd(struct fetch_request request, const struct fetch_respon
 static void take_failure(const struct endpoint *endpoint,
                          const struct address *address,
                          const struct fetch_response *response,
+                         enum fetch_outcome outcome,
                          const char *reason,
                          struct host *host)
 {
@@ -358,8 +359,8 @@ static void take_failure(const struct endpoint *endpoint,
                "%s; a client port needs tcp://, and a node without a secret needs "
                "http:// and no token",
                reason);
-    } else if (response
-                   ->has_alert) { // etcdctl's certificate may help; else it is a denial
+    } else if (outcome == FETCH_REFUSED) {
+        // etcdctl's certificate may help. Otherwise the tunnel reports a denial.
         add_tunnel(ETCD_HTTPS, address, host);
     } else if (url_lacks_port(endpoint)) {
         refuse(
@@ -395,8 +396,7 @@ static bool ask_with(const struct endpoint *endpoint,
     const enum fetch_outcome outcome = fetch_get(&request, &response, &reason);
     bool is_final = !has_variables || outcome == FETCH_DOWN;
     if (outcome != FETCH_OK) {
-        take_failure(endpoint, address, &response, reason.text, out_host);
-        out_host->is_down &= outcome == FETCH_DOWN;
+        take_failure(endpoint, address, &response, outcome, reason.text, out_host);
     } else if (is_etcd_port(&response)) {
         take_etcd_port(endpoint, address, &response, request.is_https, out_host);
         is_final = true;

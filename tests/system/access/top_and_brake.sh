@@ -57,7 +57,7 @@ spawn_node 3 "$consens" etcd --bcrypt-cost 4 --listen-client-urls "$at" --advert
 logs 3 'ready to serve'
 export ETCDCTL_ENDPOINTS=$at ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=app.pem ETCDCTL_KEY=app.key ETCDCTL_DIAL_TIMEOUT=30s
 lease=$(etcdctl lease grant 600 | cut -d ' ' -f 2)
-is "a certificate's name is the user" app "$("$consens" top --json | jq -r '.callers[0].user')"
+is "a certificate's name is the user" app "$("$consens" top --json | jq -r '.callers[].user | select(. != "")')"
 like 'an unverified server gets no request' 'certificate is refused.*exit 6' "$(run top --cacert root.pem)"
 like 'nor does another host' 'hostname mismatch.*exit 6' "$(run top --endpoints "${at/127.0.0.1/localhost}")"
 is 'a metrics URL has neither page' '404 404' "$(code "$metrics/-/callers") $(code "$metrics/-/brake" -d '{}')"
@@ -68,10 +68,10 @@ like 'but keeps its lease' 'keepalived with TTL' "$(etcdctl lease keep-alive --o
 ask() { code --cacert ca.pem --cert app.pem --key app.key "$at$1" "${@:2}"; }
 is 'a web page sets none' 403 "$(ask /-/brake -H 'Origin: https://example.org' -d '{"caller": "app", "seconds": 0}')"
 { etcdctl user add root:secret && etcdctl user add app:other && etcdctl auth enable; } &>out
-like 'an ordinary user sees no callers' 'permission denied.*exit 6' "$(run top)"
+like 'an ordinary user sees no callers' 'forbidden.*exit 6' "$(run top)"
 like 'and removes no brake' 'exit 6' "$(run brake app off)"
 like "root's certificate does" 'no brake is set.*exit 0' "$(run brake app off --cert root.pem --key root.key)"
 like "and so does root's password" 'CALLER.*exit 0' "$(ETCDCTL_USER=root:secret run top)"
-like 'but no wrong one' 'authentication failed.*exit 6' "$(run top --user root:wrong)"
+like 'but no wrong one' 'password is wrong.*exit 6' "$(run top --user root:wrong)"
 is 'top counts the failed login, and the connection' true "$("$consens" top --json --user root:secret |
     jq 'any(.callers[]; .user == "" and .refusals > 0) and any(.callers[]; .user == "root" and .connections > 0)')"

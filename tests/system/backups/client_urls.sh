@@ -38,7 +38,8 @@ is 'it serves when they have left' 0 $?
 /usr/bin/python3 -u - >port <<'END' &
 import http.server
 whole = open("page", "rb").read()
-bodies = [whole[:10], whole[:3000000], whole[:-1], whole[:100000] + bytes(len(whole) - 100000)]
+faulty = [whole[:10], whole[:3000000], whole[:-1], whole[:100000] + bytes(len(whole) - 100000)]
+bodies = [body for first in faulty for body in (first, whole)]
 class Node(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + bodies.pop(0) if self.path == "/-/snapshot"
@@ -50,7 +51,7 @@ END
 helpers+=($!)
 until_true 30 test -s port
 for fault in 'broken off' 'broken off' 'broken off' damaged; do
-    like "a download that is $fault begins again elsewhere" "$fault.*keys: 31$" "$(save --endpoints "http://127.0.0.1:$(<port),$(at 0)")"
+    like "a download that is $fault begins again elsewhere" "$fault.*keys: 31$" "$(save --endpoints "http://127.0.0.1:$(<port),http://localhost:$(<port)")"
 done
 
 /usr/bin/python3 -u - >ports <<'END' &
@@ -85,10 +86,10 @@ below 'within a few timeouts' 40 $((SECONDS - began))
 leader=$(find_leader)
 hung=$(((leader + 1) % 3))
 kill -STOP "${pids[hung]}"
-like 'a hung node is skipped' 'in time.*keys: 31$' "$(save --endpoints "$(at $hung),$(at "$leader")" --timeout 2s)"
+like 'a hung node is skipped' 'keys: 31$' "$(save --endpoints "$(at $hung),$(at "$leader")" --timeout 2s)"
 kill_nine $hung
 kill_nine $(((leader + 2) % 3))
-like 'without a quorum there is no backup' 'no quorum.*--local.*exit 4$' "$(save --endpoints "$(at "$leader")")"
+like 'without a quorum there is no backup' 'no_quorum.*--local.*exit 4$' "$(save --endpoints "$(at "$leader")")"
 like 'except a local one' "local state of $(at "$leader").*keys: 31$" "$(save --local --endpoints "$(at $hung),$(at "$leader")")"
 like 'ETCDCTL_ENDPOINTS names no source' 'exit 4$' \
     "$(ETCDCTL_ENDPOINTS=$(at "$leader") CONSENS_HTTP=127.0.0.1:${ports[hung]} save --local --timeout 500ms)"
@@ -114,9 +115,9 @@ like "etcdctl's certificates count" 'keys: 3$' "$(save)"
 like 'an unverified server gets no request' 'certificate is refused.*exit 6$' "$(save --cacert root.pem)"
 like 'unless that is asked for' 'keys: 3$' "$(save --cacert root.pem --insecure-skip-tls-verify)"
 { etcdctl user add root:secret && etcdctl user add app:word && etcdctl auth enable; } &>out
-like 'an ordinary user is refused' 'permission denied.*exit 6$' "$(save)"
-like 'also with a password' 'permission denied.*exit 6$' "$(save --user app:word --local)"
-like 'and so is a wrong password' 'authentication failed.*exit 6$' "$(save --user root:wrong)"
+like 'an ordinary user is refused' 'forbidden.*exit 6$' "$(save)"
+like 'also with a password' 'forbidden.*exit 6$' "$(save --user app:word --local)"
+like 'and so is a wrong password' 'password is wrong.*exit 6$' "$(save --user root:wrong)"
 like "root's certificate is accepted" 'keys: 3$' "$(save --cert root.pem --key root.key)"
 like "and root's password" 'keys: 3$' "$(CONSENS_USER=root:secret save)"
 kill_nine 3

@@ -159,5 +159,5 @@ while read -r command purpose; do
         "$(consens help "$command" | sed -n 1p) $(grep -xm 1 "$command" "$work/tried")"
 done < <(consens help | sed '/^Quick start/,$d' | grep '^  ')
 is 'a command only names the options that "help connection" explains' \
-    "$(consens help connection | grep -oP '^  \K--[a-z-]+' | xargs)" \
-    "$(consens help ls | grep -e --token-file | tr -d , | xargs)"
+    "$(consens help connection | grep -oP '^  \K--[a-z-]+' | sort | xargs)" \
+    "$(consens help ls | grep -A 1 -e --token-file | grep -oE -e '--[a-z-]+' | sort | xargs)"

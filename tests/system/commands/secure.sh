@@ -92,7 +92,7 @@ gives 0 'NAME .*n1 .*n2 .*n3 .*security: secure' \
     with ops /usr/bin/python3 -S "$here/terminal.py" show consens status --all --endpoints "${urls[*]}"
 gives 2 'write https://' with web consens get web/k --endpoints "${urls[0]/https/http}"
 gives 2 'has a user name' consens get web/k --endpoints "https://web:$(cat web.token)@${urls[0]#*//}"
-gives 2 "port of etcd's API" with web consens get web/k --endpoints "https://$(etcd_address 0)"
+gives 0 "web/" with web consens whoami --endpoints "https://$(etcd_address 0)" --ca ca.pem
 gives 6 'requires a token' consens get web/k --endpoints "${urls[0]}" --ca ca.pem
 gives 6 'certificate is refused.*CONSENS_TOKEN' consens get web/k --endpoints "${urls[0]}"
 

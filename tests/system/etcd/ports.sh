@@ -163,7 +163,7 @@ is 'consens snapshot save' 0 $?
 "$consens" init --secret other.secret >/dev/null 2>&1
 is 'it admits nobody else' '' "$("$consens" get b --endpoints "tcp://$(at 7)" --timeout 300ms 2>/dev/null
     "$consens" get b --endpoints "tcp://$(at 7)" --timeout 300ms --secret other.secret 2>/dev/null)"
-like 'a URL yields advice' 'pass its client port' "$("$consens" get b --endpoints "$native" --secret consens.secret 2>&1)"
+like 'a URL yields advice' 'certificate is refused.*--cacert' "$("$consens" get b --endpoints "$native" --secret consens.secret 2>&1)"
 like 'consens ready asks for a certificate' '--cert and --key' "$("$consens" ready --endpoints "$second" 2>&1)"
 is 'and passes with one' '' "$("$consens" ready --endpoints "$native" --cert node.crt --key node.key 2>&1)"
 

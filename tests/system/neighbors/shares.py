@@ -269,12 +269,12 @@ def idle_connections():
 
 
 def long_polls():
-    with node():
-        polls = [http("GET /absent?wait=60s", "leak") for _ in range(300)]
+    with node(files=1200):
+        polls = [http("GET /absent?wait=60s", "leak") for _ in range(600)]
         text = reply(first_answered(polls))
         check("the refusal of a long poll names its cause", True, bool(re.search("429.*holds 100%.*consens top", text, re.S)))
-        for user in ("leak", "app"):
-            check(f"{user} gets a free lock", "201", status(http(f"PUT /{user}?ttl=60s&wait=5s", user)))
+        check("app gets a free lock", "201", status(http("PUT /app?ttl=60s&wait=5s", "app")))
+        check("leak can still write", "201", status(http("PUT /leak?ttl=60s", "leak")))
         check("but leak cannot wait for one", "429", status(http("PUT /app?ttl=60s&wait=5s", "leak")))
         check("while app can wait", "404", status(http("GET /absent?wait=50ms", "app")))
         for _ in range(24):

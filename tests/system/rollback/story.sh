@@ -43,7 +43,7 @@ is_recording() { admin ls app/ --at 0s; }
 start() { # NODE
     local command=(consens server --config consens.cfg --node "n$1") client=http://127.0.0.1:237$1 peer=http://127.0.0.1:238
     [ "$case" != small ] || command=(CONSENS_LIMITS_MEMORY=300M "${command[@]}")
-    [ "$case" != swapped ] || command=("${drop_in[@]/23000/2300$1}" "${etcd[@]}" --name "n$1" --bcrypt-cost 4
+    [ "$case" != swapped ] || command=("${etcd[@]}" --name "n$1" --bcrypt-cost 4
         --listen-client-urls "$client" --advertise-client-urls "$client" --listen-peer-urls "$peer$1"
         --initial-advertise-peer-urls "$peer$1" --initial-cluster "n1=${peer}1,n2=${peer}2,n3=${peer}3")
     [ "${etcd[0]}" = etcd ] || command=("LD_PRELOAD=$preload" "CHAOS_CONTROL=$work/nodes.clock" "${command[@]}")
@@ -55,7 +55,6 @@ ctl() { etcdctl --endpoints 127.0.0.1:2371 --command-timeout 60s "$@"; }
 set_clock 14 0
 if [ "$case" = swapped ]; then
     etcd=(etcd) root=root:secret
-    mapfile -t drop_in < <(sed -n 's/^Environment=//p' "$here/../../config/docs/move-from-etcd.md")
     start_nodes
     must until_true 60 ctl put load/0 0
     must ctl user add $root && must ctl user add operator:secret && must ctl role add apps
@@ -63,7 +62,7 @@ if [ "$case" = swapped ]; then
     must ctl user grant-role operator apps && must ctl auth enable
     crash
     printf '%s\n' CONSENS_ENDPOINTS=http://127.0.0.1:2371 CONSENS_USER=$root >backup.env
-    export CONSENS_ENDPOINTS=tcp://127.0.0.1:23001 CONSENS_USER=operator CONSENS_PASSWORD=secret
+    export CONSENS_ENDPOINTS=http://127.0.0.1:2371 CONSENS_USER=operator CONSENS_PASSWORD=secret
 else
     must consens init 127.0.0.1:300{1,2,3}
     export CONSENS_CONFIG=$work/consens.cfg

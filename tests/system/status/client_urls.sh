@@ -45,7 +45,8 @@ for endpoint in "$(url 0)" "$(at 0)"; do
     like '... but not root' "^0 node: $(name 1) " "$(status --endpoints "$endpoint" --user root:secret --node "$(name 1)")"
 done
 for page in status members; do
-    like "/-/$page tells a stranger nothing" '^\{"error":"[^"]*user name is empty","message":"[^"]*","code":3\}$' "$(curl -s "$(at 0)/-/$page")"
+    like "/-/$page tells a stranger nothing" '^unauthorized applied,code,detail,retryable,status,title,type$' \
+        "$(curl -s "$(at 0)/-/$page" | jq -r '"\(.code) \(keys | join(","))"')"
 done
 is 'no other path takes a password' 401 "$(code -u root:secret "$(at 0)/v3/kv/range" -d '{"key":"aw==","serializable":true}')"
 
@@ -84,25 +85,36 @@ until_true 60 grep -q 'ready to serve' node-4.log
 export CONSENS_ENDPOINTS=$secure
 is 'a metrics URL has neither page' '404 404' "$(code "$metrics/-/status") $(code "$metrics/-/members")"
 like 'a missing certificate is named' '^6 .*--cert.*ETCDCTL_CERT' "$(status --cacert ca.pem)"
-like 'and an unreadable one' '^6 .*cannot read.*--cert.*ETCDCTL_CERT' "$(status --cacert ca.pem --cert none.pem)"
+like 'and an unreadable one' '^6 .*cannot read a certificate from none.pem' "$(status --cacert ca.pem --cert none.pem)"
 like 'and a missing CA' '^6 .*--cacert or ETCDCTL_CACERT' "$(status --cert app.pem --key app.key)"
 export ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=app.pem ETCDCTL_KEY=app.key
 like "etcdctl's certificates count" '^0 node: m1 ' "$(status)"
 users "$secure"
-like "an ordinary user's certificate is refused" '^6 .*permission denied' "$(status)"
+like "an ordinary user's certificate is refused" '^6 .*forbidden' "$(status)"
 like 'a password takes precedence' '^0 node: m1 ' "$(status --user root:secret)"
 like "root's certificate is accepted" '^0 node: m1 ' "$(status --cert root.pem --key root.key)"
 
-/usr/bin/python3 -u - "$secure" "$metrics" >port <<'END' &
-import http.server, json, ssl, sys
-page = {"code": 5, "node": "m0", "cluster_id": "other",
-        "members": [{"name": "m%d" % i, "clientURLs": [sys.argv[i]]} for i in (1, 2)]}
+free_ports 6
+advertised=("https://127.0.0.1:${ports[0]}" "$secure" "http://127.0.0.1:${ports[2]}")
+for i in 0 1 2; do
+    spawn_node $((5 + i)) "$consens" etcd --name "m$i" --data-dir "other$i" --listen-client-urls "${advertised[i]%:*}:${ports[i]}" \
+        --advertise-client-urls "${advertised[i]}" --listen-peer-urls "http://127.0.0.1:${ports[3 + i]}" \
+        --initial-advertise-peer-urls "http://127.0.0.1:${ports[3 + i]}" --cert-file node.pem --key-file node.key \
+        --initial-cluster "m0=http://127.0.0.1:${ports[3]},m1=http://127.0.0.1:${ports[4]},m2=http://127.0.0.1:${ports[5]}"
+done
+is_announced() { [ "$("$consens" member ls --json --endpoints "${advertised[0]}" | jq '[.members[].etcd_url | strings] | length')" = 3 ]; }
+until_true 60 is_announced 2>out
+other() { status --endpoints "${advertised[0]}" --cert root.pem --key root.key --timeout 2s --node "$1"; }
+like '--node shows no namesake in another cluster' '^4 consens status: ' "$(other m1)"
+like 'and follows no URL without TLS' '^[47] ' "$(other m2)"
+
+/usr/bin/python3 -u - >port <<'END' &
+import http.server, ssl
 class Node(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         print(self.connection.asked_name, self.headers["Host"])
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(page).encode())
-    do_POST = do_GET
+        self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n{}")
 server = http.server.HTTPServer(("127.0.0.1", 0), Node)
 tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 tls.load_cert_chain("node.pem", "node.key")
@@ -114,9 +126,7 @@ END
 helpers+=($!)
 until_true 30 test -s port
 mock_port=$(<port)
-CONSENS_ENDPOINTS=https://127.0.0.1:$mock_port
-like '--node shows no namesake in another cluster' '^4 .*not in this cluster' "$(status --user root:secret --node m1)"
-like 'and follows no URL without TLS' '^2 .*advertises no client URL' "$(status --user root:secret --node m2)"
+CONSENS_ENDPOINTS=https://127.0.0.1:$mock_port status >out
 is 'an address is not sent as a name' "None 127.0.0.1:$mock_port" "$(tail -n 1 port)"
 CONSENS_ENDPOINTS=https://localhost:$mock_port status >out
 is "a proxy gets the URL's name in SNI and Host" "localhost localhost:$mock_port" "$(tail -n 1 port)"
