@@ -104,7 +104,7 @@ static void a_secure_node_refuses_with_the_errors_that_clients_know(void **state
     ASK("/maintenance/hash", "", DENIED);
     ASK("/cluster/member/list", "'linearizable':true", "r0 members{*");
     ASK("/maintenance/status", "",
-        "r2 version:3.7.4 dbSize:1 * dbSizeInUse:1 storageVersion:3.6.0 dbSizeQuota:*");
+        "r2 version:3.7.4 dbSize:1 * dbSizeInUse:1 storageVersion:3.7.0 dbSizeQuota:*");
     etcd_rig.caller.is_tls = false;
     ASK("/kv/put", "'key':<a/x>", "error 16: consens: the token was sent without TLS*");
     ASK("/auth/authenticate", "'name':'ann','password':'" ANN "'",
@@ -429,7 +429,7 @@ static void members_have_the_ids_that_status_and_move_leader_use(void **state)
     etcd_rig_ask("/maintenance/transfer-leadership", text, "r1");
     (void)snprintf(text, sizeof text,
                    "r1 version:3.7.4 dbSize:1 leader:%lld raftIndex:* raftTerm:* "
-                   "dbSizeInUse:1 storageVersion:3.6.0 dbSizeQuota:* downgradeInfo{}",
+                   "dbSizeInUse:1 storageVersion:3.7.0 dbSizeQuota:* downgradeInfo{}",
                    id);
     ASK("/maintenance/status", "", text);
     ASK("/maintenance/defragment", "", "r1");

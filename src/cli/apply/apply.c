@@ -282,7 +282,8 @@ static int check_plan(const struct apply *apply)
     }
     if (is_too_large) {
         log_message("consens apply: this change exceeds one transaction, which holds %d "
-                    "keys and 1.5 MiB. With --split, readers can see it half done. To "
+                    "keys, 1.5 MiB and one object of Kubernetes. With --split, readers "
+                    "can see it half done. To "
                     "avoid that, split it into a new prefix, and then point them there",
                     UNDO_PAGE_KEYS);
     }

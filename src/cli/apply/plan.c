@@ -6,6 +6,7 @@
 #include "cli/console.h"
 #include "cli/deliver/key_set.h"
 #include "client/request.h"
+#include "protocol/api/kubernetes.h"
 
 #include <inttypes.h>
 
@@ -122,7 +123,9 @@ static void take_page(void *context, const struct undo_page *page)
     struct undo_change change;
     for (struct cs_view rest = page->changes; undo_change_take(&rest, &change);) {
         if (judge(planning, &change)) {
-            change.current.bytes = plan->needs_values ? change.current.bytes : 0;
+            if (!plan->needs_values && !kubernetes_is_object(change.current)) {
+                change.current.bytes = 0;
+            }
             undo_change_pack(&plan->changes, &change);
             plan->counts[undo_is_skip(change.action) ? UNDO_SKIP_CHANGED
                                                      : change.action]++;
@@ -225,10 +228,14 @@ static struct undo_page take_part(struct cs_view *rest)
     struct undo_change change;
     size_t count = 0;
     size_t bytes = 0;
+    bool has_object = false;
     for (struct cs_view next = all; undo_change_take(&next, &change); *rest = next) {
+        const bool may_join =
+            kubernetes_may_join(&has_object, change.current, change.write.value);
         change.current.bytes = 0;
         bytes += undo_change_bytes(&change);
-        if (++count > UNDO_PAGE_KEYS || (count > 1 && bytes > LIMIT_VALUE_BYTES)) {
+        if (!may_join || ++count > UNDO_PAGE_KEYS ||
+            (count > 1 && bytes > LIMIT_VALUE_BYTES)) {
             break;
         }
     }

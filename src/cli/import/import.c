@@ -18,6 +18,7 @@
 #include "cli/import/import_check.h"
 #include "cli/remote/fencing.h"
 #include "client/request.h"
+#include "protocol/api/kubernetes.h"
 
 #include <signal.h>
 #include <stdarg.h>
@@ -55,6 +56,7 @@ struct batch { // at most one put per key
     uint64_t lines[PUTS_MAX]; // of each put
     uint32_t count;
     size_t bytes;
+    bool has_object;           // of Kubernetes
     uint16_t buckets[BUCKETS]; // hash table with linear probing: put index + 1; 0: free
 };
 
@@ -88,6 +90,7 @@ static void clear(struct batch *batch)
     }
     batch->count = 0;
     batch->bytes = 0;
+    batch->has_object = false;
     memset(batch->buckets, 0, sizeof batch->buckets);
 }
 
@@ -312,12 +315,14 @@ static int add(struct import *import, const struct import_key *line)
     // Fencing tokens need room among the conditions.
     if (batch->count ==
             (import->remote->flags[OPTION_IF_ABSENT] ? PUTS_MAX / 2 : PUTS_MAX) ||
-        (batch->count > 0 && batch->bytes + bytes > BATCH_BYTES)) {
+        (batch->count > 0 && batch->bytes + bytes > BATCH_BYTES) ||
+        !kubernetes_may_join(&batch->has_object, view_of(nullptr, 0), line->value)) {
         int code = flush(import);
         if (code != CLI_OK) {
             return code;
         }
         batch = &import->batches[import->reading];
+        batch->has_object = kubernetes_is_object(line->value);
     }
     uint16_t *bucket = find_bucket(batch, line->key);
     if (*bucket != 0) {

@@ -20,7 +20,7 @@
     "CONSENS_CA"
 #define ADVICE_USER                                                                      \
     "The user comes from --user NAME:PASSWORD, or CONSENS_USER and CONSENS_PASSWORD. "   \
-    "An encrypted tcp:// port also needs --secret or CONSENS_SECRET"
+    "An encrypted port also needs --secret or CONSENS_SECRET"
 #define ADVICE_SECRET                                                                    \
     "The secret file comes from --secret, CONSENS_SECRET, or the file in --config or "   \
     "CONSENS_CONFIG, by default " PACKAGE_FILE

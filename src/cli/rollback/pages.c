@@ -5,6 +5,7 @@
 #include "cli/remote/fencing.h"
 #include "cli/remote/hints.h"
 #include "client/request.h"
+#include "protocol/api/kubernetes.h"
 
 struct cursor {
     struct cs_buffer after;
@@ -145,12 +146,14 @@ static void add_to_whole(struct undo_pages *pages, const struct undo_page *page)
     struct undo_change change;
     for (struct cs_view rest = page->changes;
          !whole->has_more && undo_change_take(&rest, &change);) {
+        const bool may_join =
+            kubernetes_may_join(&pages->has_object, change.current, change.write.value);
         change.current = view_of(nullptr, 0);
         undo_change_pack(&pages->changes, &change);
         pages->change_bytes += undo_change_bytes(&change);
         pages->change_count++;
         whole->has_more =
-            pages->change_count > UNDO_PAGE_KEYS ||
+            !may_join || pages->change_count > UNDO_PAGE_KEYS ||
             (pages->change_count > 1 && pages->change_bytes > UNDO_PAGE_BYTES);
     }
     whole->changes = view_of_buffer(&pages->changes);

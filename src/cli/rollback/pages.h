@@ -32,6 +32,7 @@ struct undo_pages {
     struct cs_buffer changes;
     size_t change_bytes;
     uint32_t change_count;
+    bool has_object; // of Kubernetes
     uint64_t txn_count;
     uint64_t first_written; // revisions
     uint64_t last_written;

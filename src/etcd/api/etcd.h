@@ -26,7 +26,7 @@
  * calling it. Patroni parses three plain numbers, so there is no suffix.
  */
 #define ETCD_VERSION         AS_ETCD_VERSION
-#define ETCD_CLUSTER_VERSION "3.6.0" // also the storage version
+#define ETCD_CLUSTER_VERSION "3.7.0" // a lower one would mean an unfinished upgrade
 
 enum etcd_code { // gRPC's status codes
     ETCD_OK = 0,

@@ -74,7 +74,8 @@ static bool maybe_ask(struct etcd_call *call, struct transfer *transfer)
 
 static void send_part(struct etcd_call *call, const struct export_thread_part *part)
 {
-    static char version[] = ETCD_CLUSTER_VERSION;
+    static char version[] =
+        "3.6.0"; // the oldest release that has this field, and reads the file
     Pb__SnapshotResponse response;
     pb__snapshot_response__init(&response);
     Pb__Header header = call->header;

@@ -2,6 +2,7 @@
 # tools.sh PROGRAM...: installs those that are not on the PATH into build/kubernetes/bin, from conda-forge.
 set -eu
 declare -A packages=([kube-apiserver]=kubernetes-server=1.34 [kubeadm]=kubernetes-server=1.34
+    [kube-controller-manager]=kubernetes-server=1.34 [kube-scheduler]=kubernetes-server=1.34
     [kubectl]=kubernetes-client=1.34 [kubelet]=kubernetes-node=1.34
     [helm]=kubernetes-helm=4.2 [docker-compose]=docker-compose [traefik]=traefik=3 [gcovr]=gcovr=8)
 prefix=$PWD/build/kubernetes

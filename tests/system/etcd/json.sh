@@ -21,7 +21,7 @@ fetch() {
 call() { fetch "$1" -H "Authorization: $root_token" --data-binary "$2" "${@:3}"; }
 error() { echo "{\"error\":\"etcdserver: $1\",\"message\":\"etcdserver: $1\",\"code\":$2} $3"; }
 
-is '/version, with a body as Patroni sends it' '{"etcdserver":"3.7.4","etcdcluster":"3.6.0","storage":"3.6.0"} 200' \
+is '/version, with a body as Patroni sends it' '{"etcdserver":"3.7.4","etcdcluster":"3.7.0","storage":"3.7.0"} 200' \
     "$(fetch /version -XGET -d '{}')"
 is 'the version of HTTP' "${version#--http}" "$(curl "$version" -s -m 10 -o /dev/null -w '%{http_version}' "$base/livez")"
 is '/health' '{"health":"true","reason":""} 200' "$(fetch /health)"

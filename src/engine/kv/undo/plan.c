@@ -12,6 +12,7 @@
 #include "engine/kv/state.h"
 #include "engine/kv/txn/locks.h"
 #include "engine/kv/undo/target.h"
+#include "protocol/api/kubernetes.h"
 #include "protocol/api/lock.h"
 
 #include <inttypes.h>
@@ -36,6 +37,7 @@ struct plan {
     size_t bytes;
     uint32_t count;
     struct cs_view keys[UNDO_PAGE_KEYS];
+    bool has_object;  // of Kubernetes
     bool has_pulled;  // some key has come before its turn
     bool lacks_index; // of a revision with expiries, so the page must be planned again
 };
@@ -454,7 +456,9 @@ static bool add(struct plan *plan, const struct wanted *wanted, enum undo_action
     }
     const size_t bytes = undo_change_bytes(&change);
     if (plan->count == UNDO_PAGE_KEYS ||
-        (plan->count > 0 && plan->bytes + bytes > UNDO_PAGE_BYTES)) {
+        (plan->count > 0 && plan->bytes + bytes > UNDO_PAGE_BYTES) ||
+        (plan->query->is_confirmed &&
+         !kubernetes_may_join(&plan->has_object, now.value, change.write.value))) {
         return false;
     }
     undo_change_pack(&plan->changes, &change);
