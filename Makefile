@@ -393,6 +393,7 @@ install: install-program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/loc
 install-program: program
 	install -d "$(TO)/bin" "$(DOC)" "$(MAN)" "$(BASH)" "$(ZSH)" "$(FISH)" "$(UNITS)"
 	install -m 755 $(PROGRAM) "$(TO)/bin/consens"
+	install -m 755 config/consens-undelete "$(TO)/bin"
 	install -m 644 tests/interop/vectors.json config/prometheus/alerts.yml \
 	    config/grafana/consens.json "$(DOC)"
 	@config/scripts/install-manuals.sh "$(DOC)" $(MANUALS) $(EXAMPLES)
@@ -410,7 +411,7 @@ install-program: program
 	    "COMPLETER=PROGRAM names a consens that does." >&2; fi
 
 uninstall: ## remove what `make install` put there, with the same PREFIX, LIBDIR and DESTDIR
-	rm -f "$(TO)/bin/consens" "$(TO_LIB)/$(SONAME)" "$(TO_LIB)/libconsens.so" \
+	rm -f "$(TO)/bin/consens" "$(TO)/bin/consens-undelete" "$(TO_LIB)/$(SONAME)" "$(TO_LIB)/libconsens.so" \
 	    "$(TO_LIB)/libconsens.a" "$(TO_LIB)/pkgconfig/consens.pc" \
 	    "$(TO)/include/consens/client.h" $(patsubst %,"$(DOC)/%",$(notdir $(MANUALS))) \
 	    "$(DOC)/vectors.json" "$(DOC)/alerts.yml" "$(DOC)/consens.json" \

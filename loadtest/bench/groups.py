@@ -5,7 +5,10 @@ import itertools
 import json
 import math
 import mmap
+import os
 import re
+import shutil
+import subprocess
 import sys
 import threading
 import time
@@ -537,6 +540,17 @@ def scale(bench: Bench) -> None:
     bench.add("full", OURS, size_mb=10 * tenth)
 
 
+def kubernetes(bench: Bench) -> None:
+    script = Path(__file__).parents[2] / "tests/deploy/kubernetes/control_plane.sh"
+    for system in bench.alternate(OURS, "etcd"):
+        done = subprocess.run([script, "measure", "etcd" if system == "etcd" else "consens"], stdout=subprocess.PIPE, check=False,
+                              env=os.environ | {"CONSENS": str(bench.builds[OURS] / "consens"),
+                                                "ETCD_DIRECTORY": str(Path(shutil.which(ETCD) or ETCD).parent)})
+        if done.returncode != 0:
+            raise Failure(f"the control plane on {system} has failed")
+        bench.add("plane", system, **json.loads(done.stdout))
+
+
 def warm_free_memory() -> None:
     """A virtual machine may return free pages to its host, which makes their next use ten times slower."""
     with mmap.mmap(-1, WARM_BYTES, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS) as memory:
@@ -745,5 +759,5 @@ def stops(bench: Bench) -> None:
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
     noise, survey, zones, trips, syncs, mixed, idle, puts, requests, watches, large, million,
-    failover, members, secure, etcd, tls, threads, scale, cost, history, retries, overload, neighbors, gray,
+    failover, members, secure, etcd, tls, threads, scale, kubernetes, cost, history, retries, overload, neighbors, gray,
     tails, gigabyte, watchers, disks, half, stops)}

@@ -41,8 +41,8 @@ from waits import REPEATS, SYNC_REPEATS
 GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up to 1 GB of memory
 ALLOWS_NO_LTO = "LTO=0" in os.environ.get("MAKEFLAGS", "").split()  # make's command line, not an exported variable
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(
-    ("survey", "zones", "trips", "syncs", "idle", "etcd", "tls", "threads", "scale", "neighbors", "gray",
-     "tails", "gigabyte", "watchers"), ("etcd", ETCD))
+    ("survey", "zones", "trips", "syncs", "idle", "etcd", "tls", "threads", "scale", "kubernetes", "neighbors",
+     "gray", "tails", "gigabyte", "watchers"), ("etcd", ETCD))
 
 Record = dict[str, Any]  # of one group: machine, method, tally, samples, problems, missing
 
@@ -90,13 +90,13 @@ def read_survey_pattern() -> re.Pattern[str]:
 
 
 def find_obstacle(group: str) -> Optional[str]:
-    if group == "gray" and os.geteuid() != 0:
+    if group in ("gray", "kubernetes") and os.geteuid() != 0:
         return "needs root, for network namespaces, firewall rules and mounts"
     if group == "retries" and not os.environ.get("ROWS"):
         return "takes six minutes, and runs with ROWS=retries"
     if group == "stops" and not has_room_for_bulk():
         return f"needs {BULK_ROOM_BYTES >> 30} GiB free in {MEMORY}"
-    if group in ("survey", "tls", "threads") and HTTP_URLS_FLAG not in subprocess.getoutput(shlex.join([ETCD, "--help"])):
+    if group in ("survey", "tls", "threads", "kubernetes") and HTTP_URLS_FLAG not in subprocess.getoutput(shlex.join([ETCD, "--help"])):
         return (f"would be unfair to an etcd without {HTTP_URLS_FLAG}. "
                 "ETCD_PROGRAM=$(tests/tools/etcd.sh)/etcd names a newer one")
     return None
@@ -142,7 +142,7 @@ def describe_machine() -> str:
 def describe_method(group: str, bench: Bench) -> str:
     usual = (f"{bench.rounds} turns of {bench.turn_seconds:g} s" if bench.tally.kept else
              f"{bench.runs} x {bench.seconds:g} s")
-    method = {"scale": "1 run at full size", "neighbors": "1 run",
+    method = {"scale": "1 run at full size", "neighbors": "1 run", "kubernetes": f"{bench.runs} runs",
               "idle": "1 run", "gray": f"{bench.runs} x each fault",
               "trips": f"{bench.runs} x {REPEATS} calls", "syncs": f"{bench.runs} x {SYNC_REPEATS} calls",
               "overload": f"{bench.runs} turns of {bench.seconds:g} s", "stops": "1 run",

@@ -248,6 +248,12 @@ TABLES: tuple[Table, ...] = (
         *at_both_sizes("Starting, CPU seconds", "restart_s"),
         Row("Downtime of a restart, seconds", "full.outage_s"),
         Detail("with a tenth of the data", "tenth.outage_s"))),
+    Table("A Kubernetes control plane", "kubernetes", (OURS, "etcd"), (
+        Row("CPU time of three members, seconds", "plane.cpu_s"),
+        Row("Peak memory of a member, MB", "plane.peak_mb"),
+        Row("Disk writes of three members, MB", "plane.written_mb"),
+        Row("Longest gap between writes at the leader's death, seconds", "plane.gap_s"),
+        Detail("Revisions", "plane.revisions"))),
     Table("One page of a long list", "scale", (OURS, "etcd"), (
         Row("500 of {keys} keys, ms", "full.page_ms", at_most=2, is_absolute=True),
         Detail("at a past revision, ms", "full.past_page_ms", at_most=2, is_absolute=True),

@@ -46,7 +46,7 @@ void cli_print_help(const struct cli_command *command)
             &out,
             "\nConnection options, which \"consens help connection\" explains:\n"
             "  --endpoints, --config, --secret, --token-file, --user, --ca, --timeout,\n"
-            "  --cacert, --cert, --key, --insecure-skip-tls-verify\n");
+            "  --password, --cacert, --cert, --key, --insecure-skip-tls-verify\n");
     }
     console_print(&out);
 }

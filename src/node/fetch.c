@@ -231,7 +231,8 @@ static enum fetch_outcome shake_hands(struct fetch_connection *connection,
     } else if (result != X509_V_OK && checks_host) {
         (void)error_set(
             out_error,
-            "its certificate is refused (%s); check the host, and --ca or CONSENS_CA, or --cacert or ETCDCTL_CACERT",
+            "its certificate is refused (%s); check the host, and --ca or CONSENS_CA, "
+            "or --cacert or ETCDCTL_CACERT",
             X509_verify_cert_error_string(result));
     } else if (result != X509_V_OK) {
         (void)error_set(

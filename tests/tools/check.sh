@@ -61,7 +61,7 @@ tier_check_full() {
     step lincheck counts "${make[@]}" lincheck
     # The steps before `wait` mostly wait. Linters and compilers get the processor time that they leave,
     # so their time limit includes that of those steps.
-    limit_s=$((3 * limit_s)) step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=0 shellcheck pyflakes ui-lint clang-tidy &
+    limit_s=$((3 * limit_s)) step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=0 shellcheck pyflakes mypy ui-lint clang-tidy &
     limit_s=$((3 * limit_s)) step build-sanitized plain "${idle[@]}" "${make[@]}" "$exposed" sanitized &
     step system-full counts "${make[@]}" system-full
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
@@ -125,6 +125,8 @@ tier_check_release() {
     step upgrade-at-work counts tests/deploy/kubernetes/upgrade.sh
     step large-restore counts build/release/tests/unit/test_etcdfile_memory 2000
     step move-at-work counts tests/deploy/kubernetes/move.sh
+    step control-plane counts tests/deploy/kubernetes/control_plane.sh test secrets
+    step control-plane-encrypted counts tests/deploy/kubernetes/control_plane.sh test all
     step kubeadm counts tests/deploy/kubernetes/kubeadm.sh
     step chart counts tests/deploy/containers/helm.sh files life
     step chart-guard counts tests/deploy/containers/helm.sh guard

@@ -48,8 +48,8 @@ static const struct resource_row {
         "$n has no memory for more than its $u watches. $h. Use another node, or give "
         "this one more memory (server/limits/memory)"},
     [RESOURCE_HTTP_STREAM_MEMORY] = {"http_stream_memory", WATCH_MEMORY, USUAL, LARGEST,
-        "$n has no memory for more streams or waiting requests: use another node, or give "
-        "this one more memory. $h"},
+        "$n has no memory for more streams or waiting requests: use another node, or "
+        "give this one more memory. $h"},
     [RESOURCE_GRPC_STREAMS] = {"grpc_streams", WATCH_MEMORY, USUAL, NEWCOMER,
         "$n has no memory for more streams or waiting locks. $h. Use another node, or "
         "give this one more memory"},

@@ -10,7 +10,9 @@
 
 #include "cli/remote/gateway.h"
 
-/* True if, of the URLs in the mask, the first to respond is such a node. Then it sets the outputs. */
+/*
+ * True if, of the URLs in the mask, the first to respond is such a node. Then it sets the outputs.
+ */
 bool older_node_find(const struct endpoints *endpoints,
                      uint32_t mask,
                      uint32_t *out_index,

@@ -8,6 +8,7 @@
 #include "base/extremes.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/remote/etcdctl.h"
 #include "cli/remote/gateway.h"
 #include "cli/remote/sources.h"
 #include "cli/remote/url.h"
@@ -30,13 +31,11 @@ struct given {
     struct settings_source source;
     const char *endpoints;
     const char *wait;
-    const char *certificate;
-    const char *key;
+    struct etcdctl_options tls;
+    const char *login; // unused, as is all of `tls` but the certificate
 };
 
 // For the threads that ask, which may outlast the command. Set before they start.
-static const char *own_certificate;
-static const char *own_key;
 static char own_name[SETTINGS_NAME_BYTES]; // "": any node may respond
 
 /* ---- one node ---- */
@@ -102,8 +101,8 @@ static void ask(const struct endpoint *endpoint,
                                     .path = "/-/ready",
                                     .patience_ms = FETCH_PATIENCE_MS,
                                     .is_https = is_https,
-                                    .certificate = own_certificate,
-                                    .key = own_key,
+                                    .certificate = etcdctl_find(false)->certificate,
+                                    .key = etcdctl_find(false)->key,
                                     .trusted = login->request.trusted,
                                     .fields = login->request.fields};
     struct fetch_response response;
@@ -113,6 +112,11 @@ static void ask(const struct endpoint *endpoint,
                  : response.status == 400) {
         json_decref(response.body);
         request.is_https = !is_https;
+        outcome = fetch_get(&request, &response, &reason);
+    }
+    if (response.has_alert && etcdctl_find(true)->certificate != request.certificate) {
+        request.certificate = etcdctl_find(true)->certificate;
+        request.key = etcdctl_find(true)->key;
         outcome = fetch_get(&request, &response, &reason);
     }
     if (outcome == FETCH_OK && is_etcd_port(&response)) {
@@ -297,8 +301,16 @@ const struct cli_option cli_ready_options[] = {
     {"endpoints", "LIST", FIELD(endpoints),
      "ask these URLs instead; one ready node is enough"},
     {"wait", "TIME", FIELD(wait), "keep asking for this long, such as 5m"},
-    {"cert", "FILE", FIELD(certificate), "a client certificate, if the node demands one"},
-    {"key", "FILE", FIELD(key), "its key, unless that is in the same file"},
+    {"cert", "FILE", FIELD(tls.certificate),
+     "a client certificate, if needed (or ETCDCTL_CERT)"},
+    {"key", "FILE", FIELD(tls.key), "its key, if in another file (or ETCDCTL_KEY)"},
+    {.help =
+         "  --cacert, --insecure-skip-tls-verify, --user, --password\n"
+         "                      have no effect: the check sends and trusts no secret\n"},
+    {"cacert", "FILE", FIELD(tls.authority)},
+    {"insecure-skip-tls-verify", nullptr, FIELD(tls.trusts_any)},
+    {"user", "NAME", FIELD(login)},
+    {"password", "WORD", FIELD(login)},
     {.help = "  --config, --node, --http, --secret   see \"consens help server\"\n"},
     {"config", "FILE", FIELD(source.file)},
     {"node", "NAME", FIELD(source.node)},
@@ -330,8 +342,7 @@ int cli_run_ready(int argc, char **argv)
     }
     // A node that starts or stops may close the connection.
     (void)signal(SIGPIPE, SIG_IGN);
-    own_certificate = given.certificate;
-    own_key = given.key;
+    etcdctl_read(&given.tls);
     struct endpoints endpoints;
     struct value wait = {};
     struct error error = {};

@@ -88,8 +88,8 @@ static int check_preparation(const struct save *save, const struct consens_answe
     if (answer->code != CONSENS_FORBIDDEN) {
         return remote_check(&save->remote, answer);
     }
-    log_message(
-        "consens snapshot: forbidden: a backup needs a token with the right admin");
+    log_message("consens snapshot: forbidden: a backup needs a token with the right "
+                "admin, or a user with the role root");
     return CLI_DENIED;
 }
 
@@ -460,7 +460,9 @@ static bool is_final(const struct save *save, int code)
     return code == CLI_OK || code == CLI_IO_ERROR || !output_can_begin(&save->output);
 }
 
-/* Such nodes cannot be compared, so --local needs a single endpoint. CLI_CONTINUE: try the others. */
+/*
+ * Such nodes cannot be compared, so --local needs a single endpoint. CLI_CONTINUE: try the others.
+ */
 static int try_older_nodes(struct save *save, uint32_t *mask)
 {
     char address[HOST_ADDRESS_BYTES];

@@ -21,11 +21,18 @@ static bool ask_for_password(struct account_text *account, struct error *out_err
 }
 
 /* The variables are read verbatim, because a password may have any spaces and quotes. */
-bool account_read(const char *option, struct account_text *out, struct error *out_error)
+bool account_read(const char *option,
+                  const char *password_option,
+                  struct account_text *out,
+                  struct error *out_error)
 {
     const char *text = option != nullptr ? option : getenv("CONSENS_USER");
     if (option == nullptr && (text == nullptr || text[0] == '\0')) {
-        return true;
+        return password_option == nullptr ||
+               error_set(out_error, "--password needs --user");
+    }
+    if (password_option != nullptr && strchr(text, ':') != nullptr) {
+        return error_set(out_error, ACCOUNT_HAS_COLON);
     }
     size_t name_bytes = strcspn(text, ":");
     if (name_bytes == 0 || name_bytes > LIMIT_USER_NAME_BYTES) {
@@ -35,14 +42,17 @@ bool account_read(const char *option, struct account_text *out, struct error *ou
     }
     (void)snprintf(out->name, sizeof out->name, "%.*s", (int)name_bytes, text);
     char *colon = (strchr)(text, ':'); // glibc's macro would return a const pointer
-    const char *password = colon != nullptr ? colon + 1 : getenv("CONSENS_PASSWORD");
+    const char *password = colon != nullptr             ? colon + 1
+                           : password_option != nullptr ? password_option
+                                                        : getenv("CONSENS_PASSWORD");
     if (password == nullptr) {
         return ask_for_password(out, out_error);
     }
     (void)snprintf(out->password, sizeof out->password, "%.*s", PASSWORD_BYTES_MAX,
                    password);
-    if (option != nullptr && colon != nullptr) { // hides it from the list of processes
-        memset(colon + 1, 'x', strlen(password));
+    if (password_option != nullptr || (option != nullptr && colon != nullptr)) {
+        // This hides it from the list of processes.
+        memset((strchr)(password, password[0]), 'x', strlen(password));
     }
     return true;
 }

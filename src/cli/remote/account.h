@@ -12,13 +12,20 @@
 #include "base/error.h"
 #include "protocol/wire/password.h"
 
+#define ACCOUNT_HAS_COLON                                                                \
+    "a user whose name has a colon cannot give commands a password; "                    \
+    "use its client certificate"
+
 struct account_text {
     char name[LIMIT_USER_NAME_BYTES + 1]; // "": none was given
     char password[PASSWORD_BYTES_MAX + 1];
 };
 
-/* `option` is NULL or points into argv, where its password is then overwritten. */
-bool account_read(const char *option, struct account_text *out, struct error *out_error);
+/* The options are NULL or point into argv, where the password is then overwritten. */
+bool account_read(const char *option,
+                  const char *password_option,
+                  struct account_text *out,
+                  struct error *out_error);
 /* True if CONSENS_USER is a name, and no variable has a password. */
 bool account_is_bare_variable(void);
 

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 static struct etcdctl_options given, completed;
 
@@ -28,6 +29,7 @@ void etcdctl_read(const struct etcdctl_options *options)
                        password != nullptr ? ":" : "",
                        password != nullptr ? password : "");
         completed.login = texts[3];
+        completed.has_colon = password != nullptr && strchr(user, ':') != nullptr;
     }
 }
 

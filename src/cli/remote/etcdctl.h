@@ -15,6 +15,7 @@ struct etcdctl_options {     // NULL: not given
     const char *key;         // --key
     bool trusts_any;         // --insecure-skip-tls-verify
     const char *login;       // NAME or NAME:PASSWORD; only the variables have it
+    bool has_colon;          // in NAME, so the login cannot be sent
 };
 
 /* The options must outlive all clients. */

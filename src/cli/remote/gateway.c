@@ -5,6 +5,7 @@
 
 #include "base/plain_files.h"
 #include "base/text.h"
+#include "cli/remote/account.h"
 #include "cli/remote/etcdctl.h"
 #include "cli/remote/url.h"
 #include "config/environment.h"
@@ -50,7 +51,9 @@ put_token(struct cs_buffer *fields, const char *field, const struct credential_k
     text_format(fields, "%s%s\r\n", field, text);
 }
 
-/* The root token cannot be revoked, so it needs a verified server, and yields to etcdctl's options. */
+/*
+ * The root token cannot be revoked, so it needs a verified server, and yields to etcdctl's options.
+ */
 static bool sends_token(const struct gateway *gateway,
                         const struct client_credential *credential,
                         const struct etcdctl_options *etcdctl)
@@ -80,6 +83,8 @@ static bool put_credentials(struct gateway *gateway,
     }
     if (credential->prefix_bytes > 0) {
         read_password(credential, gateway->login);
+    } else if (!has_token && etcdctl->has_colon) {
+        return error_set(out_error, ACCOUNT_HAS_COLON);
     } else if (!has_token && etcdctl->login != nullptr) {
         (void)snprintf(gateway->login, sizeof gateway->login, "%s", etcdctl->login);
     }

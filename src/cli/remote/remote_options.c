@@ -49,6 +49,7 @@ static const struct row ROWS[] = {
     OWN_VALUE("user", "NAME", target.user, TAKES_NOTHING,
               "act as this user of etcd's API; also NAME:PASSWORD\n"
               "(or CONSENS_USER and CONSENS_PASSWORD)"),
+    OWN_VALUE("password", "WORD", target.password, TAKES_NOTHING, "that user's password"),
     OWN_VALUE("ca", "FILE", target.ca, TAKES_NOTHING,
               "trust the server keys in this ca.pem instead of the\n"
               "one in the token (or CONSENS_CA)"),

@@ -482,9 +482,11 @@ find(const struct target_options *options, struct target *target, struct error *
         return CLI_DENIED;
     }
     allow_tunnels(sources.ca, target);
+    const bool has_certificates = etcdctl_has_tls(etcdctl_find(true));
     target->credential.advice = sources.account != nullptr         ? ADVICE_USER
                                 : sources.token != nullptr         ? ADVICE_TOKEN
                                 : target->credential.key_count > 0 ? ADVICE_SECRET
+                                : has_certificates                 ? nullptr
                                                                    : ADVICE_NO_CREDENTIAL;
     return CLI_OK;
 }
@@ -584,14 +586,16 @@ static int read_account(const char *command, struct target_options *options)
     char user[ENVIRONMENT_TEXT_BYTES];
     struct error error = {"both a token and a user are given; use only one of them"};
     bool has_token = environment_read("CONSENS_TOKEN", token) != nullptr;
-    if (options->user == nullptr && account_is_bare_variable() &&
+    if (options->user == nullptr && options->password == nullptr &&
+        account_is_bare_variable() &&
         (has_token || !asks_for_password(command, options))) {
         return CLI_OK;
     }
     bool has_both = options->user != nullptr
                         ? options->token_file != nullptr
                         : has_token && environment_read("CONSENS_USER", user) != nullptr;
-    return has_both || !account_read(options->user, &options->account, &error)
+    return has_both || !account_read(options->user, options->password, &options->account,
+                                     &error)
                ? console_fail(command, CLI_USAGE, &error)
                : CLI_OK;
 }

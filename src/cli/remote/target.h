@@ -31,7 +31,8 @@ struct target_options {
     const char *token_file;       // --token-file
     char token[TOKEN_TEXT_BYTES]; // its contents; see target_read_credential()
     const char *user;             // --user
-    struct account_text account;  // from that or its variables; likewise
+    const char *password;         // --password
+    struct account_text account;  // from these or their variables; likewise
     struct etcdctl_options tls;
     bool may_need_user;    // no node has said whether CONSENS_USER counts
     bool needs_credential; // the command is useless without one

@@ -285,7 +285,10 @@ static void take_etcd_port(const struct endpoint *endpoint,
                            struct host *host)
 {
     host->tags = read_tags(live->body);
-    if (host->tags.process == 0 && !endpoint->takes_older) {
+    const char *message = json_string_value(json_object_get(live->body, "message"));
+    if (message != nullptr && strstr(message, "only /metrics") != nullptr) {
+        refuse(host, "it is a port for metrics; pass a client URL");
+    } else if (host->tags.process == 0 && !endpoint->takes_older) {
         refuse(host,
                "it is a client URL of release " RELEASE_OLDEST_PEER " or earlier, "
                "where this program only saves backups; upgrade the node, or pass its "

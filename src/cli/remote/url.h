@@ -15,9 +15,11 @@
  * The lookup has no credential, and does not verify the certificate: the CURVE handshake or the
  * tunnel authenticates the server before anything else is sent.
  *
- * A client URL of etcd's API answers /-/live with an error of its own, and is used only as a tunnel.
+ * A client URL of etcd's API answers /-/live with an error of its own, and is used only as a
+ * tunnel.
  *
- * HOST:PORT is such a URL too: https:// with a token, the secret or an option for TLS, or else http://.
+ * HOST:PORT is such a URL too: https:// with a token, the secret or an option for TLS, or else
+ * http://.
  *
  * Thread: main only, except url_take_response().
  */

@@ -366,7 +366,8 @@ static bool is_identified(const struct json_call *json_call)
 }
 
 // The server admits a stream by its user, and so any request while it is crowded. A call of the
-// session asks for that. If it fails, the request is anonymous, and meets the error itself. False: later.
+// session asks for that. If it fails, the request is anonymous, and meets the error itself. False:
+// later.
 static bool identify(struct exchange *exchange, uint64_t *out_user)
 {
     if (!exchange->is_identifying &&

@@ -21,6 +21,7 @@
 
 enum {
     EVENTS_MAX = 256,
+    NEW_STREAMS_MAX = 2048,   // in a turn, apart from those of the last socket
     WRITE_BYTES = 256 * 1024, // to one connection in one turn
     CLOSING_MS = 1000,        // for the client to close after the last frame
     STOP_MS = 500,
@@ -340,14 +341,20 @@ static void tick(struct loop *loop)
 
 // An event points to a flag within the loop, or else to a client. Arrivals come last, because a new
 // phase frees clients to which other events may point.
+// The budget sees new streams only at the end of the turn, so further sockets wait for the next
+// one. The first place rotates, so that none waits for long.
 static void take_events(struct loop *loop, const struct epoll_event *events, int count)
 {
-    for (int i = 0; i < count; i++) {
-        void *source = events[i].data.ptr;
+    const uint64_t streams_max = loop->thread_state.stream_count + NEW_STREAMS_MAX;
+    const uint32_t first = loop->turn_count++;
+    for (uint32_t i = 0; (int)i < count; i++) {
+        const struct epoll_event *event =
+            &events[((uint64_t)first + i) % (uint32_t)count];
+        void *source = event->data.ptr;
         if ((uintptr_t)source - (uintptr_t)loop < sizeof *loop) {
             *(bool *)source = true;
-        } else {
-            take_event(loop, source, events[i].events);
+        } else if (loop->thread_state.stream_count < streams_max) {
+            take_event(loop, source, event->events);
         }
     }
     if (loop->is_woken) {

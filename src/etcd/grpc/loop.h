@@ -44,6 +44,7 @@ struct loop {
     struct cs_buffer scratch;   // one read, or one write
     struct block_cache block_cache;
     uint64_t ticked_ms;
+    uint32_t turn_count;
     uint64_t starvation; // a cursor
     uint64_t stop_ms;
     uint64_t search_ms; // until then, no idle connection is found

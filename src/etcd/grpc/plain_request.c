@@ -287,7 +287,8 @@ static bool read_body(struct plain_request *plain)
     return false;
 }
 
-// It first waits for a client that is behind in reading. A long poll takes a share, as a watch does.
+// It first waits for a client that is behind in reading. A long poll takes a share, as a watch
+// does.
 static bool admit(struct plain_request *plain)
 {
     struct stream *stream = plain->stream;

@@ -76,7 +76,8 @@ static void put_tags(struct json *json, const struct progress *progress)
     }
 }
 
-// Commands, also those of 0.11.0, recognize a client URL of etcd's API by this error with gRPC's code.
+// Commands, also those of 0.11.0, recognize a client URL of etcd's API by this error with gRPC's
+// code.
 static enum http_step refuse_live(struct exchange *exchange)
 {
     enum { GRPC_NOT_FOUND = 5 };

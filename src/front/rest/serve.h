@@ -1,7 +1,7 @@
 /*
  * serve.h - the state of a request, and the steps that all endpoints share: calling the engine,
- * labelling the reply, and reporting errors. A function that returns false or HTTP_STEP_FAILED has set
- * exchange->refusal.
+ * labelling the reply, and reporting errors. A function that returns false or HTTP_STEP_FAILED has
+ * set exchange->refusal.
  *
  * Thread: a worker.
  */

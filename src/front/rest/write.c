@@ -94,8 +94,9 @@ enum http_step write_call(struct exchange *exchange,
                    ? HTTP_STEP_DONE
                    : SERVE_FAIL(
                          exchange, CS_RESULT_LOST,
-                         "the write was applied, but the node had no memory to send what it "
-                         "read. Do not repeat it. The history may have the previous values");
+                         "the write was applied, but the node had no memory to send what "
+                         "it read. Do not repeat it. The history may have the previous "
+                         "values");
     }
     // With prev-item, the limit may also be that on the size of the items.
     bool has_items = (request->command.op.flags & OPERATION_PREV_ITEM) != 0;

@@ -7,13 +7,17 @@
 
 enum { PLACE_TEXT_BYTES = 4096 }; // of a login, for each further place that it takes
 
+// So many requests may always run without a share.
+static uint64_t count_free_places(const struct http *http)
+{
+    return smaller(http->settings->http_threads, connection_limit_max() / 8);
+}
+
 bool admission_is_crowded(const struct http *http)
 {
-    const uint64_t files = connection_limit_max();
-    return atomic_load(&http->free_count) >=
-               smaller(http->settings->http_threads, files / 4) &&
-           (descriptors_used(DESCRIPTORS_HTTP) > files / 2 || !memory_is_ample() ||
-            limit_is_memory_short());
+    return atomic_load(&http->free_count) >= count_free_places(http) &&
+           (descriptors_used(DESCRIPTORS_HTTP) > connection_limit_max() / 2 ||
+            !memory_is_ample() || limit_is_memory_short());
 }
 
 bool admission_enter(struct http *http,
@@ -33,7 +37,9 @@ bool admission_enter(struct http *http,
                                        .amount = bytes};
     // The listener accepts a connection only while it has one that it can close.
     const uint64_t files = connection_limit_max();
-    const uint64_t taken = files / LIMIT_RESERVE_PART + atomic_load(&http->free_count);
+    const uint64_t taken =
+        files / LIMIT_RESERVE_PART +
+        larger(atomic_load(&http->free_count), count_free_places(http));
     const struct limit_claim file = {RESOURCE_HTTP_REQUESTS, caller,
                                      .capacity = larger(minus(files, taken), 1)};
     if (!limit_take(&file, &out->file)) {

@@ -3,8 +3,9 @@
  *
  * Such a request holds a connection and some memory. A long poll takes a share of both (B5), as a
  * stream does. Other requests end soon, and a share would cost each a lock. So they take one only
- * while the server is crowded: server/http/threads of them, or a quarter of the connections, run
- * without, and open files or memory are half used. The engine limits and shares out all requests that reach it.
+ * while the server is crowded: server/http/threads of them, or an eighth of the connections, run
+ * without, and open files or memory are half used. The engine limits and shares out all requests
+ * that reach it.
  *
  * Thread: any; an admission belongs to one worker.
  */

@@ -41,6 +41,7 @@ struct connection {                // starts zeroed, except `descriptor`
     size_t reserved_bytes;  // see connection_send_at_once(); or 0
     bool may_skip_line;     // the input follows a request
     bool is_stranger;       // until a reply says otherwise (struct http_reply)
+    bool is_refused;        // its caller has no share left
     bool is_visitor;        // see connection_begin_visit()
     char address[INET6_ADDRSTRLEN];
     struct share share;

@@ -16,7 +16,8 @@ uint64_t connection_limit_max(void);
 
 /*
  * Any thread. Whether a connection must close after its reply: open files or memory are
- * short, and its address holds many. Connections that are never idle could otherwise keep new clients out.
+ * short, and its address holds many. Connections that are never idle could otherwise keep new
+ * clients out.
  */
 bool connection_limit_must_close(const struct share *share);
 

@@ -8,8 +8,8 @@
  *
  * The handler needs no socket and no particular version of HTTP, so any event loop can drive it.
  * It never blocks. A step that needs the engine returns "later", and the loop repeats that step
- * after http_client.wake(), after a change of the connection, and at least four times a second; that
- * of a long poll once a second.
+ * after http_client.wake(), after a change of the connection, and at least four times a second;
+ * that of a long poll once a second.
  *
  * Thread: main starts and stops the server. A session and its exchanges belong to one event loop.
  */
@@ -88,8 +88,8 @@ struct http_request { // valid until finish()
     // If set, the server has refused the request, and respond() only formats the error.
     const struct refusal *refusal;
     struct http_client *client;
-    // A long poll must end: its client has lost its certificate, or memory is short. The front replies
-    // with this refusal, unless the request may have been applied. Otherwise NULL.
+    // A long poll must end: its client has lost its certificate, or memory is short. The front
+    // replies with this refusal, unless the request may have been applied. Otherwise NULL.
     const struct refusal *cancellation;
     const atomic_bool *is_stopping; // once true, stop waiting; outlives all streams
 };
@@ -104,8 +104,8 @@ struct http_plan {
     enum http_wait wait;
     const char *body_name; // for error messages; NULL: a body is refused
     uint64_t body_bytes_max;
-    // As in the reply. Requires HTTP_WAITS_NEVER. The body must then be small and have a length, and
-    // the request begins again once it has arrived.
+    // As in the reply. Requires HTTP_WAITS_NEVER. The body must then be small and have a length,
+    // and the request begins again once it has arrived.
     bool is_stranger;
     uint64_t user; // as in struct caller_key; known for a long poll, and if `is_crowded`
 };

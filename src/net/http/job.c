@@ -348,6 +348,7 @@ static enum job_outcome make_plan(struct job *job)
         return begin_body(job);
     }
     job->refusal.must_close = true; // it would hold the open file all the same
+    job->connection->is_refused = true;
     return respond_with_refusal(job);
 }
 

@@ -355,11 +355,14 @@ static void enforce_limits(struct listener *listener)
     }
 }
 
+// The refused connections of the largest caller get no grace, or all others would queue behind
+// them.
 static bool is_replaceable(const struct listener *listener,
                            const struct connection *connection)
 {
     return connection != nullptr &&
-           clock_now_ms() - connection->since_ms >= listener->limits.grace_ms;
+           (clock_now_ms() - connection->since_ms >= listener->limits.grace_ms ||
+            (connection->state == CLOSING && connection->is_refused));
 }
 
 // Follows the order in listener.h. NULL: none can be replaced yet.

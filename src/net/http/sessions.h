@@ -1,8 +1,9 @@
 /*
- * sessions.h - one event loop's sessions with the fronts, and the choice of the front for a request.
+ * sessions.h - one event loop's sessions with the fronts, and the choice of the front for a
+ * request.
  *
- * The native front serves the HTTP port, and /-/ on etcd's client URLs. The web page is an exception,
- * because it also needs the paths of keys. etcd's front serves the rest.
+ * The native front serves the HTTP port, and /-/ on etcd's client URLs. The web page is an
+ * exception, because it also needs the paths of keys. etcd's front serves the rest.
  *
  * Thread: that of the event loop.
  */

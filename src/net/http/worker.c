@@ -43,7 +43,8 @@ struct worker {
     struct connection_list kept;  // after a reply; oldest first
     struct job_list jobs;
     uint32_t job_count;
-    // The jobs that can run. Those without admission, such as health checks, do not wait for others.
+    // The jobs that can run. Those without admission, such as health checks, do not wait for
+    // others.
     struct job_list urgent;
     struct job_list runnable;
     struct job_list heavy; // nor do small requests wait for all of these

@@ -18,11 +18,12 @@
 #include "base/limits.h"
 #include "protocol/api/request.h"
 
-enum condition_what : uint32_t { // a missing key has 0 for the numbers, and no value or owner
-    CONDITION_VERSION = 1,       // the number of writes to the key; above 0 if it exists
-    CONDITION_REVISION,          // of the last change
-    CONDITION_CREATED,           // the revision that created the key
-    CONDITION_COUNT,             // the number of keys with the prefix `key`
+// A missing key has 0 for the numbers, and no value or owner.
+enum condition_what : uint32_t {
+    CONDITION_VERSION = 1, // the number of writes to the key; above 0 if it exists
+    CONDITION_REVISION,    // of the last change
+    CONDITION_CREATED,     // the revision that created the key
+    CONDITION_COUNT,       // the number of keys with the prefix `key`
     CONDITION_VALUE,
     CONDITION_OWNER,
     CONDITION_NUMBER, // the value as a counter: a missing key is 0, other text fails

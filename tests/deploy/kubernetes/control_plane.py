@@ -54,20 +54,29 @@ def list_objects(namespace, server=0, query=""):
             for one in api("GET", f"{group}/namespaces/{namespace}/{kind.split('.')[0]}{query}", server=server)[1]["items"]}
 
 
-def judge(what, wanted, others):
+def count_in_controller(kinds):
     """A new quota's counts come from the controller manager's own copy of the objects."""
+    name = f"judge-{next(quotas)}"
+    must("POST", f"{SHOP}/resourcequotas", {"metadata": {"name": name}, "spec": {"hard": dict.fromkeys(kinds, "9999")}})
+
+    def count():
+        return {kind: int(used) for kind, used in api("GET", f"{SHOP}/resourcequotas/{name}")[1]["status"]["used"].items()}
+    until("the quota has all counts", lambda: count().keys() == kinds)
+    counts = count()
+    delete(f"{SHOP}/resourcequotas/{name}")
+    return counts
+
+
+def judge(what, wanted, others):
     until("both caches have the objects", lambda: all(list_objects("shop", server, "?resourceVersion=0").keys() >= wanted.keys()
                                                       for server in (0, 1)))
     got = list_objects("shop")
     check(f"{what}: the objects are back, with their UIDs", [], [name for name in wanted if wanted[name] != got.get(name)])
-    name, counts = f"judge-{next(quotas)}", collections.Counter(f"count/{kind}" for kind, _ in got)
-    must("POST", f"{SHOP}/resourcequotas", {"metadata": {"name": name}, "spec": {"hard": dict.fromkeys(counts, "9999")}})
-
-    def count():
-        return {kind: int(used) for kind, used in api("GET", f"{SHOP}/resourcequotas/{name}")[1]["status"]["used"].items()}
-    until("the quota has all counts", lambda: count().keys() == counts.keys())
-    check(f"{what}: the controller manager knows them all", dict(counts), count())
-    delete(f"{SHOP}/resourcequotas/{name}")
+    counts = collections.Counter(f"count/{kind}" for kind, _ in got)
+    end = time.monotonic() + 60  # the longest pause of an informer whose CRD was gone. A missed event never arrives
+    while (known := count_in_controller(counts.keys())) != counts and time.monotonic() < end:
+        time.sleep(1)
+    check(f"{what}: the controller manager knows them all", dict(counts), known)
     until("all pods run", lambda: plane.is_rolled_out() and api("GET", f"{SHOP}/pods/db-0")[1]["status"]["phase"] == "Running" and
           len(api("GET", f"{SHOP}/pods?labelSelector=app%3Dapp-0")[1]["items"]) == plane.PODS // 10)
     check(f"{what}: the other team's objects are as they were", others, list_objects("blog"))

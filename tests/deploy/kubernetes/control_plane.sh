@@ -11,18 +11,18 @@ if [ -z "${IS_ISOLATED:-}" ]; then
     ETCD_DIRECTORY=${ETCD_DIRECTORY:-$(tests/tools/etcd.sh)}
     export ETCD_DIRECTORY IS_ISOLATED=1
     work=$(mktemp -d /var/tmp/consens-plane.XXXXXX)
-    unshare -mnpf --mount-proc --kill-child timeout 1500 env WORK="$work" bash tests/deploy/kubernetes/control_plane.sh "$@" ||
+    unshare -mnpf --mount-proc --kill-child timeout 1500 env PLANE="$work" bash tests/deploy/kubernetes/control_plane.sh "$@" ||
         { echo "logs: $work" >&2 && exit 1; }
     rm -r "$work"
     exit
 fi
 tree=$PWD
-mkdir "$WORK"/{bin,etc,overlay,backups}
-ln -s "$(realpath "${CONSENS:-build/consens}")" "$WORK/bin/consens"
-ln -s "$tree/config/consens-undelete" "$WORK/bin"
-export PATH=$WORK/bin:$ETCD_DIRECTORY:$PATH:$tree/build/kubernetes/bin HOME=$WORK no_proxy='*'
+mkdir "$PLANE"/{bin,etc,overlay,backups}
+ln -s "$(realpath "${CONSENS:-build/consens}")" "$PLANE/bin/consens"
+ln -s "$tree/config/consens-undelete" "$PLANE/bin"
+export PATH=$PLANE/bin:$ETCD_DIRECTORY:$PATH:$tree/build/kubernetes/bin HOME=$PLANE no_proxy='*'
 unset "${!CONSENS_@}" "${!ETCDCTL_@}" ETCD_DIRECTORY
-cd "$WORK"
+cd "$PLANE"
 
 ip link set lo up
 for host in 1 2 3 10 11; do ip address add 192.0.2.$host/32 dev lo; done

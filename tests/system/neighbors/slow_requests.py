@@ -62,8 +62,32 @@ def uploads(length, sent):
     print("limited" if len(stalled) < 5900 else "unlimited", other, "prompt" if time.monotonic() - began < 4 else "late")
 
 
+def burst():
+    """The client leaves its refused connections open."""
+    held = [send(head(b"GET /awaited?wait=60s")) for _ in range(3000)]
+    began = time.monotonic()
+    other = status(send(head(b"PUT /beside"), "127.0.0.2"))
+    print("limited" if has_reply(held) else "unlimited", other, "prompt" if time.monotonic() - began < 4 else "late")
+
+
+def streams():
+    """100,000 long polls over HTTP/2, all at once."""
+    def frame(kind, flags, stream, body=b""):
+        return len(body).to_bytes(3, "big") + bytes([kind, flags]) + stream.to_bytes(4, "big") + body
+    fields = b"".join(bytes([0, len(name)]) + name + bytes([len(value)]) + value for name, value in (
+        (b":method", b"GET"), (b":scheme", b"http"), (b":authority", b"localhost"), (b":path", b"/-/kv/none?wait=2s")))
+    held = [send(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0)) for _ in range(100)]
+    for connection in held:
+        connection.recv(4096)
+    polls = b"".join(frame(1, 5, 2 * number + 1, fields) for number in range(1000))
+    for connection in held:
+        connection.sendall(polls)
+    print(sum(bool(select.select([connection], [], [], 20)[0]) for connection in held))
+    time.sleep(1)
+
+
 resource.setrlimit(resource.RLIMIT_NOFILE, (6000, 6000))
-if sys.argv[2] == "polls":
-    polls()
+if sys.argv[2] in ("polls", "burst", "streams"):
+    globals()[sys.argv[2]]()
 else:
     uploads(*((LARGE, 70000) if sys.argv[2] == "large" else (60000, 1)))

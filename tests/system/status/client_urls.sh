@@ -91,6 +91,10 @@ export ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=app.pem ETCDCTL_KEY=app.key
 like "etcdctl's certificates count" '^0 node: m1 ' "$(status)"
 users "$secure"
 like "an ordinary user's certificate is refused" '^6 .*forbidden' "$(status)"
+like 'which may have its own option' '^0 node: m1 ' "$(status --user root --password secret)"
+like 'a name with a colon is explained' '^6 .*has a colon' "$(ETCDCTL_USER=a:b ETCDCTL_PASSWORD=c status)"
+like 'a metrics URL is named' '^2 .*port for metrics' "$(status --endpoints "$metrics")"
+is 'ready takes the same options and variables' '' "$("$consens" ready --cacert ca.pem --user root 2>&1)"
 like 'a password takes precedence' '^0 node: m1 ' "$(status --user root:secret)"
 like "root's certificate is accepted" '^0 node: m1 ' "$(status --cert root.pem --key root.key)"
 
