@@ -143,7 +143,7 @@ static void the_data_takes_its_memory_from_the_caller_that_holds_most(void **sta
 {
     (void)state;
     struct limit_claim claim = claim_of(RESOURCE_WATCHES, "a", 1, 1);
-    claim.amount = 10 * 1024 * 1024;
+    claim.amount = (uint64_t)10 * 1024 * 1024;
     struct share watches = limit_hold(&claim);
     claim = claim_of(RESOURCE_CONNECTIONS, "b", 0, 2);
     struct share connection = limit_hold(&claim);

@@ -67,6 +67,19 @@ static bool sends_token(const struct gateway *gateway,
               (etcdctl->certificate == nullptr && etcdctl->login == nullptr))));
 }
 
+static bool take_etcdctl_login(struct gateway *gateway,
+                               const struct etcdctl_options *etcdctl,
+                               struct error *out_error)
+{
+    if (etcdctl->has_colon) {
+        return error_set(out_error, ACCOUNT_HAS_COLON);
+    }
+    (void)snprintf(gateway->login, sizeof gateway->login, "%s", etcdctl->login);
+    return strchr(gateway->login, ':') != nullptr ||
+           error_set(out_error, "ETCDCTL_USER has no password; set ETCDCTL_PASSWORD, "
+                                "or pass --user NAME to be asked for it");
+}
+
 static bool put_credentials(struct gateway *gateway,
                             const struct client_credential *credential,
                             const struct etcdctl_options *etcdctl,
@@ -83,16 +96,11 @@ static bool put_credentials(struct gateway *gateway,
     }
     if (credential->prefix_bytes > 0) {
         read_password(credential, gateway->login);
-    } else if (!has_token && etcdctl->has_colon) {
-        return error_set(out_error, ACCOUNT_HAS_COLON);
-    } else if (!has_token && etcdctl->login != nullptr) {
-        (void)snprintf(gateway->login, sizeof gateway->login, "%s", etcdctl->login);
+    } else if (!has_token && etcdctl->login != nullptr &&
+               !take_etcdctl_login(gateway, etcdctl, out_error)) {
+        return false;
     }
     const bool has_password = gateway->login[0] != '\0';
-    if (has_password && strchr(gateway->login, ':') == nullptr) {
-        return error_set(out_error, "ETCDCTL_USER has no password; set ETCDCTL_PASSWORD, "
-                                    "or pass --user NAME to be asked for it");
-    }
     if (login != nullptr && has_password) {
         return error_set(out_error, "a user's password and " GATEWAY_LOGIN_VARIABLE
                                     " cannot be sent together; use a token");

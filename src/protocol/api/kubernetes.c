@@ -13,12 +13,11 @@ static bool has(struct cs_view value, const char *text)
     return memmem(value.data, value.bytes, text, strlen(text)) != nullptr;
 }
 
-/* A manifest that people write may begin like a stored object, but has no UID. */
+/* A manifest that people write may look like a stored object, but has no UID. */
 bool kubernetes_is_object(struct cs_view value)
 {
     const bool is_protobuf = view_begins_with(value, view_of("k8s", sizeof "k8s"));
-    const bool is_json =
-        begins(value, "{\"apiVersion\":\"") || begins(value, "{\"kind\":\"");
+    const bool is_json = begins(value, "{\"") && has(value, "\"apiVersion\":\"");
     const bool is_cbor = begins(value, "\xd9\xd9\xf7");
     return is_protobuf || begins(value, "k8s:enc:") ||
            (is_json && has(value, "\"uid\":\"")) || (is_cbor && has(value, "apiVersion"));

@@ -98,6 +98,7 @@ def add_state():
     must("POST", f"{SHOP}/persistentvolumeclaims", {"metadata": {"name": "scratch"}, "spec": claim})
     must("POST", "/apis/apps/v1/namespaces/shop/statefulsets", {"metadata": {"name": "db"}, "spec": {
         "selector": {"matchLabels": {"app": "db"}}, "template": plane.template("db"),
+        "persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Delete"},
         "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}]}})
     must("POST", f"{SHOP}/pods", plane.template("bare") | {"metadata": {"name": "bare"}})
     must("POST", f"{SHOP}/secrets", {"metadata": {"name": "database"}, "stringData": {"password": "old"}})
@@ -153,13 +154,47 @@ def undelete_namespace(is_readable, others):
     return wanted
 
 
-def undelete_others(wanted, others):
+def refusal(*arguments):
+    done = subprocess.run(["consens-undelete", *arguments, "--yes"], capture_output=True, text=True)
+    return done.stderr if done.returncode == 3 else ""
+
+
+def check_address_conflict():
+    services = "/api/v1/namespaces/default/services"
+    spec = {"type": "NodePort", "ports": [{"port": 80, "nodePort": 30001}]}
+    must("POST", services, {"metadata": {"name": "first"}, "spec": spec})
+    delete(f"{services}/first")
+    must("POST", services, {"metadata": {"name": "second"}, "spec": spec})
+    check("a node port is not given twice", True, "node port 30001" in refusal("service", "first"))
+
+
+def check_retired_key():
+    consens("put", "/registry/secrets/default/retired", "k8s:enc:aescbc:v1:former:x")
+    consens("del", "/registry/secrets/default/retired")
+    check("a retired key is refused", True, "aescbc:v1:former" in refusal("secret", "retired"))
+
+
+def undelete_others(wanted, others, is_readable):
+    """The CRD is edited while a finalizer delays its deletion."""
+    widget = "/apis/example.org/v1/namespaces/shop/widgets/app-0"
+    must("PATCH", widget, {"metadata": {"finalizers": ["example.org/wait"]}})
+    must("DELETE", f"{CRDS}/widgets.example.org")
+    time.sleep(3)
+    must("PATCH", f"{CRDS}/widgets.example.org", {"metadata": {"annotations": {"note": "x" * 300}}})
+    must("PATCH", widget, {"metadata": {"finalizers": None}})
     delete(f"{CRDS}/widgets.example.org")
     follow("widgets.example.org --yes")
     judge("a CRD", wanted, others)
     delete(f"{SHOP}/secrets/database")
     follow("-n shop --yes")
     judge("a Secret", wanted, others)
+    if is_readable:
+        delete("/apis/apps/v1/namespaces/shop/statefulsets/db")
+        until("the claim is gone", lambda: api("GET", f"{SHOP}/persistentvolumeclaims/data-db-0")[0] == 404)
+        check("a dependent names its owner", True, "StatefulSet db, is gone" in refusal("pvc", "data-db-0", "-n", "shop"))
+        run("consens-undelete", "sts/db", "-n", "shop", "--yes")
+        judge("a StatefulSet with its claim", wanted, others)
+        check_address_conflict()
     before = revision()
     must("DELETE", f"{SHOP}/configmaps?labelSelector=bulk")
     since = revision()
@@ -202,9 +237,10 @@ def test(encrypted="secrets"):
     add_state()
     look()
     others = list_objects("blog")
-    undelete_others(undelete_namespace(encrypted != "all", others), others)
+    undelete_others(undelete_namespace(encrypted != "all", others), others, encrypted != "all")
     check("no process of Kubernetes has ended", [], [name for name, process in plane.running.items() if process.poll() is not None])
     restore()
+    check_retired_key()
     check("every command of the page has run", set(LINES), followed)
     print(f"{tally['passed']} passed, {tally['failed']} failed")
 

@@ -116,7 +116,7 @@ def connect(server):
 
 def api(method, path, body=None, server=0):
     """Returns the status, or 0 without a response, and the body."""
-    kind = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
+    kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
     connections = vars(local).setdefault("connections", {})
     connection = connections.pop(server, None) or connect(server)
     try:

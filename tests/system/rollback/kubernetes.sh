@@ -40,7 +40,7 @@ while read -r name revisions value; do
 done <<'END'
 protobuf 3 k8s\0\n\x0f
 encrypted 3 k8s:enc:aescbc:v1:key:\xff
-custom 3 {"apiVersion":"example.org/v1","kind":"Widget","metadata":{"uid":"1"}}\n
+custom 3 {"action":"allow","apiVersion":"example.org/v1","kind":"Widget","metadata":{"uid":"1"}}\n
 json 3 {"kind":"Pod","apiVersion":"v1","metadata":{"uid":"1"}}\n
 cbor 3 \xd9\xd9\xf7\xa2JapiVersion
 manifest 1 {"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"}}\n
