@@ -187,6 +187,7 @@ static int attempt(struct lock *lock, const struct lock_period *period, uint64_t
     code = code == CLI_OK ? lock_turn_await(lock, end_ms) : code;
     code = code == CLI_OK ? lock_period_check(lock, period) : code;
     code = code == CLI_OK ? confirm(lock) : code;
+    const uint64_t started_s = (uint64_t)clock_wall_s();
     if (code == CLI_OK) {
         code = start(lock) ? hold(lock) : CLI_OS_ERROR;
     }
@@ -197,7 +198,7 @@ static int attempt(struct lock *lock, const struct lock_period *period, uint64_t
     consens_future_destroy(&lock->prefix_watch);
     // A job that was told to stop may exit with 0, but has not done its work.
     if (code == CLI_OK && !lock->job.is_interrupted) {
-        lock_period_record(lock, period);
+        lock_period_record(lock, period, started_s);
     }
     if (lock->created != 0 && lock->state == HELD && !lock_grant_release(lock)) {
         code = CLI_CONFLICT;

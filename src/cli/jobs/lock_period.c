@@ -12,8 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 
-// Schedulers fire around whole minutes. A period begins this much early, far from all of them.
-enum { EARLY_S = 30 };
 enum { TIME_DIGITS = 10 }; // of a Unix time
 
 bool lock_period_init(struct lock_period *period, const char *text)
@@ -31,10 +29,20 @@ bool lock_period_init(struct lock_period *period, const char *text)
     return true;
 }
 
-uint64_t lock_period_start_s(const struct lock_period *period)
+/* The missing tenth allows for a day of 23 hours, and for a month of 28 days. */
+static uint64_t count_gap_s(const struct lock_period *period)
 {
-    uint64_t early_s = smaller(period->length_s / 2, EARLY_S);
-    return minus(period->called_s, (period->called_s + early_s) % period->length_s);
+    return larger(period->length_s * 9 / 10, 1);
+}
+
+bool lock_period_is_due(const struct lock_period *period, uint64_t record_s)
+{
+    return record_s == 0 || period->called_s >= record_s + count_gap_s(period);
+}
+
+uint64_t lock_period_time_of_run(const struct lock_period *period, uint64_t started_s)
+{
+    return larger(period->called_s, minus(started_s + 1, count_gap_s(period)));
 }
 
 static int
@@ -47,7 +55,7 @@ judge(const struct lock *lock, const struct lock_period *period, struct cs_view 
                                           "with the suffix " LOCK_LAST_RUN " holds no "
                                           "Unix time; choose another name");
     }
-    if (last_s < lock_period_start_s(period)) {
+    if (lock_period_is_due(period, last_s)) {
         return CLI_OK;
     }
     if (last_s > (uint64_t)clock_wall_s() + period->length_s) {
@@ -120,12 +128,15 @@ int lock_period_check(struct lock *lock, const struct lock_period *period)
     return code;
 }
 
-void lock_period_record(struct lock *lock, const struct lock_period *period)
+void lock_period_record(struct lock *lock,
+                        const struct lock_period *period,
+                        uint64_t started_s)
 {
     if (period->length_s == 0) {
         return;
     }
-    consens_future_t *future = write_record(lock, period->called_s);
+    consens_future_t *future =
+        write_record(lock, lock_period_time_of_run(period, started_s));
     const struct consens_answer *answer = consens_future_get(future);
     if (answer->applied != CONSENS_APPLIED_YES) {
         struct error text = {};

@@ -1,9 +1,9 @@
 /*
  * lock_period.h - `consens lock --every`: the job succeeds once per period.
  *
- * A call belongs to the period in which it began, by the clock of its machine, however long it
- * waits or runs. That clock also drives the machine's scheduler, so machines need not agree on the
- * time. The record, NAME.last, is that time and not a period's number, so the length may change.
+ * The scheduler owns the calendar. A call is skipped if a success started after it, or was called
+ * less than nine tenths of a period before it. One Unix time, in NAME.last, expresses both: that of
+ * the success's call, or a later one if it had to wait for longer than that.
  *
  * Thread: main only.
  */
@@ -21,14 +21,18 @@ struct lock_period {
 
 /* `text` is the value of --every, or NULL. False: it is invalid, and an error was printed. */
 bool lock_period_init(struct lock_period *period, const char *text);
-/* The first second of the call's period. */
-uint64_t lock_period_start_s(const struct lock_period *period);
+/* `record_s` is 0 before the first success. */
+bool lock_period_is_due(const struct lock_period *period, uint64_t record_s);
+/* The record of this call's success. */
+uint64_t lock_period_time_of_run(const struct lock_period *period, uint64_t started_s);
 /*
  * Reads the record. Returns PERIOD_IS_DONE, the exit code of a printed error, or CLI_OK if the job
  * is due or lock_is_over(). Only under the lock does the job stay due.
  */
 int lock_period_check(struct lock *lock, const struct lock_period *period);
 /* After a success, before the release. */
-void lock_period_record(struct lock *lock, const struct lock_period *period);
+void lock_period_record(struct lock *lock,
+                        const struct lock_period *period,
+                        uint64_t started_s);
 
 #endif
