@@ -238,6 +238,36 @@ static bool is_source_empty(const struct apply_plan *plan)
     return true;
 }
 
+static bool has_file_below(const struct key_list *list, struct cs_view folder)
+{
+    for (size_t i = key_list_seek(list, folder);
+         i < list->count && view_begins_with(list->items[i].key, folder); i++) {
+        if (!key_list_is_temporary(&list->items[i]) &&
+            !key_set_names_folder(list->items[i].key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A submodule that was not fetched is an empty directory. True: one was reported. */
+static bool report_emptied(const struct apply_plan *plan)
+{
+    for (size_t i = 0; plan->is_from_directory && i < plan->wanted.count; i++) {
+        const struct cs_view key = plan->wanted.items[i].key;
+        if (key_set_names_folder(key) && !has_file_below(&plan->wanted, key) &&
+            has_file_below(&plan->listed, key)) {
+            log_message("consens apply: the directory for \"%s\" has no file, so this "
+                        "deletes all its keys. "
+                        "If it is a submodule, run `git submodule update --init "
+                        "--recursive`. If it is meant, add --force",
+                        console_show_key(key).text);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* NULL: the change needs no --force. */
 static const char *find_risk(const struct apply_plan *plan)
 {
@@ -287,7 +317,29 @@ static int check_plan(const struct apply *apply)
                     "avoid that, split it into a new prefix, and then point them there",
                     UNDO_PAGE_KEYS);
     }
-    return risk != nullptr || is_too_large ? CLI_USAGE : CLI_OK;
+    return risk != nullptr || is_too_large ||
+                   (!apply->given->is_forced && report_emptied(plan))
+               ? CLI_USAGE
+               : CLI_OK;
+}
+
+/* A node's refusal names no key. */
+static void name_largest(const struct apply_plan *plan)
+{
+    const bool is_key = plan->pages.last_code == CONSENS_KEY_TOO_LONG;
+    struct cs_view key = {};
+    size_t most = 0;
+    for (size_t i = 0; i < plan->wanted.count; i++) {
+        const struct kv_item *item = &plan->wanted.items[i];
+        const size_t bytes = is_key ? item->key.bytes : item->value.bytes;
+        key = bytes > most ? item->key : key;
+        most = larger(most, bytes);
+    }
+    if (is_key || plan->pages.last_code == CONSENS_TOO_LARGE) {
+        log_message("consens apply: the %s is \"%s\", with %zu bytes",
+                    is_key ? "longest key" : "largest file", console_show_key(key).text,
+                    most);
+    }
 }
 
 /* ---- the command ---- */
@@ -376,6 +428,7 @@ int cli_run_apply(struct remote *remote)
             &(struct undo_page){.changes = view_of_buffer(&apply.plan.changes)});
         code = is_confirmed ? write_all(&apply) : preview(&apply);
     }
+    name_largest(&apply.plan);
     if (is_confirmed && code != CLI_OK && code != CLI_UNKNOWN &&
         apply.plan.pages.txn_count == 0) {
         log_message("consens apply: nothing was written");

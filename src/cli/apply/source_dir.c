@@ -6,14 +6,18 @@
 #include "base/extremes.h"
 #include "base/fs/files.h"
 #include "base/text.h"
+#include "cli/apply/checkout.h"
 #include "cli/console.h"
 #include "cli/deliver/version.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <unistd.h>
 
-#define GIT_NAME ".git" // a directory, or a file in a submodule or a worktree
+#define LACKS_GIT                                                                        \
+    "is in a checkout, but git cannot say which files it ignores",                       \
+        ". Make `git status` work there, or apply the files of `git archive`"
 
 // In a token's text. The server's key follows, which may be replaced by zeros.
 enum { TOKEN_SECRET_END = sizeof "cs1_" - 1 + (size_t)2 * CREDENTIAL_BYTES };
@@ -22,14 +26,18 @@ struct reading {
     const struct source_dir *dir;
     struct key_list *keys; // NULL: only the stamp is wanted
     struct cs_digest stamp;
-    struct cs_buffer name; // of the current entry, from the root
+    struct cs_buffer name;   // of the current entry, from the root
+    char root[PATH_MAX];     // without links
+    struct key_list ignored; // by git: paths from the root, without links
+    bool lacks_git;          // in a work tree
     struct cs_buffer content;
     struct error *error; // empty until the first failure
 };
 
 struct level { // one directory
     struct reading *reading;
-    int version; // the directory that its VERSION_LINK names; -1: none
+    const char *path; // absolute, and without links
+    int version;      // the directory that its VERSION_LINK names; -1: none
 };
 
 static int fail(struct reading *reading, const char *what, const char *advice)
@@ -108,9 +116,53 @@ static void add_stamp(struct reading *reading, const struct stat *status)
     digest_add(&reading->stamp, digest_words(words, sizeof words / sizeof *words));
 }
 
-static int read_directory(struct reading *reading, int directory);
+/* True if the path, which is absolute and below the root, is or lies in what git does not have. */
+static bool is_left_out(const struct reading *reading, const char *path)
+{
+    const struct cs_view all = view_of_text(path + strlen(reading->root) + 1);
+    struct cs_view part;
+    for (struct cs_view rest = all; text_take_part(&rest, '/', &part);) {
+        const size_t bytes = (size_t)(part.data - all.data) + part.bytes;
+        if (view_is_text(part, GIT_NAME) ||
+            key_list_find(&reading->ignored, view_of(all.data, bytes)) != nullptr) {
+            return true;
+        }
+    }
+    return false;
+}
 
-static int read_entry(struct reading *reading, const struct disk_tree_entry *entry)
+static bool is_below(const char *path, const char *directory)
+{
+    return text_begins(path, directory) && path[strlen(directory)] == '/';
+}
+
+/* Replaces the link's path and entry by those of its target. */
+static int
+follow(struct reading *reading, char path[PATH_MAX], struct disk_tree_entry *entry)
+{
+    char target[PATH_MAX];
+    if (realpath(path, target) == nullptr || lstat(target, &entry->status) != 0) {
+        return fail_to_read(reading, errno);
+    }
+    if (is_below(path, target)) {
+        return fail(reading, "is a symbolic link to a directory above it", ". Remove it");
+    }
+    if (!is_below(target, reading->root) || is_left_out(reading, target)) {
+        return fail(reading,
+                    "is a symbolic link that leaves the directory, or leads to "
+                    "a file that git ignores",
+                    ". If that file should be stored, put a copy in its place");
+    }
+    memcpy(path, target, strlen(target) + 1);
+    entry->parent = AT_FDCWD;
+    entry->name = path;
+    return 0;
+}
+
+static int read_directory(struct reading *reading, const char *path, int directory);
+
+static int
+read_entry(struct reading *reading, const char *path, const struct disk_tree_entry *entry)
 {
     const mode_t mode = entry->status.st_mode;
     const char *fault =
@@ -120,12 +172,7 @@ static int read_entry(struct reading *reading, const struct disk_tree_entry *ent
     }
     if (S_ISDIR(mode)) {
         buffer_append(&reading->name, "/", 1);
-        return read_directory(reading, disk_tree_open(entry->parent, entry->name));
-    }
-    if (S_ISLNK(mode)) {
-        return fail(reading, "is a symbolic link",
-                    ", which could lead to any file of this machine. Put a copy in its "
-                    "place");
+        return read_directory(reading, path, disk_tree_open(entry->parent, entry->name));
     }
     if (!S_ISREG(mode)) {
         return fail(reading, "is neither a regular file nor a directory",
@@ -141,12 +188,18 @@ static int visit(void *context, const struct disk_tree_entry *found)
     struct reading *reading = level->reading;
     struct disk_tree_entry entry = *found;
     const size_t bytes = reading->name.bytes;
-    if (strcmp(entry.name, GIT_NAME) == 0 ||
+    char path[PATH_MAX];
+    const bool fits =
+        snprintf(path, sizeof path, "%s/%s", level->path, entry.name) < PATH_MAX;
+    if (is_left_out(reading, path) ||
         (level->version >= 0 && text_begins(entry.name, ".."))) {
         return 0;
     }
-    int error = 0;
     text_append(&reading->name, entry.name);
+    int error = fits ? 0 : fail_to_read(reading, ENAMETOOLONG);
+    if (reading->lacks_git && strcmp(entry.name, GIT_IGNORE) == 0) {
+        error = fail(reading, LACKS_GIT);
+    }
     if (level->version >= 0 &&
         version_is_linked(&(struct version_home){.root = entry.parent}, entry.name)) {
         entry.parent = level->version;
@@ -154,7 +207,10 @@ static int visit(void *context, const struct disk_tree_entry *found)
             error = fail_to_read(reading, errno);
         }
     }
-    error = error == 0 ? read_entry(reading, &entry) : error;
+    if (error == 0 && S_ISLNK(entry.status.st_mode)) {
+        error = follow(reading, path, &entry);
+    }
+    error = error == 0 ? read_entry(reading, path, &entry) : error;
     reading->name.bytes = bytes;
     return error;
 }
@@ -168,14 +224,40 @@ static int open_version(int directory)
     return is_version ? disk_tree_open(directory, name) : -1;
 }
 
+/* At the root, and at the top of each further work tree. */
+static int ask_git(struct reading *reading, const char *path, int directory)
+{
+    const bool is_root = strcmp(path, reading->root) == 0;
+    const bool is_top = disk_tree_has(directory, GIT_NAME);
+    bool has_rules = false;
+    if (!is_top && (!is_root || !checkout_encloses(path, &has_rules))) {
+        return 0;
+    }
+    struct cs_buffer prefix = {};
+    if (!is_root) {
+        text_format(&prefix, "%s/", path + strlen(reading->root) + 1);
+    }
+    reading->lacks_git |=
+        !checkout_list_ignored(path, !is_top, view_of_buffer(&prefix), &reading->ignored);
+    buffer_fini(&prefix);
+    if (reading->lacks_git && has_rules) {
+        return fail(reading, LACKS_GIT);
+    }
+    return checkout_find_missing(path, directory, &reading->name)
+               ? fail(reading, "is not checked out, so its key would be deleted",
+                      ". Add its directory to the sparse checkout")
+               : 0;
+}
+
 /* Closes the directory, which may be -1 with errno set. tree_find_fault() limits the depth. */
-static int read_directory(struct reading *reading, int directory)
+static int read_directory(struct reading *reading, const char *path, int directory)
 {
     if (directory < 0) {
         return fail_to_read(reading, errno);
     }
-    struct level level = {reading, open_version(directory)};
-    int error = add_key(reading, view_of(nullptr, 0));
+    struct level level = {reading, path, open_version(directory)};
+    int error = ask_git(reading, path, directory);
+    error = error == 0 ? add_key(reading, view_of(nullptr, 0)) : error;
     error = error == 0 ? disk_tree_each(directory, visit, &level) : error;
     (void)close(level.version);
     (void)close(directory);
@@ -184,8 +266,11 @@ static int read_directory(struct reading *reading, int directory)
 
 static bool read_root(struct reading *reading)
 {
-    const int root = open(reading->dir->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const int error = read_directory(reading, root);
+    const int root = realpath(reading->dir->path, reading->root) != nullptr
+                         ? open(reading->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+                         : -1;
+    const int error = read_directory(reading, reading->root, root);
+    key_list_fini(&reading->ignored);
     buffer_fini(&reading->name);
     buffer_fini(&reading->content);
     return error == 0;

@@ -2,11 +2,12 @@
  * source_dir.h - reads the directory of `consens apply`: the inverse of deliver/tree.h.
  *
  * Each regular file becomes a key with exactly its bytes. Each directory becomes an empty key that
- * ends in "/", which only spares such a key if it exists. `.git` is left out at any depth.
+ * ends in "/", which only spares such a key if it exists. `.git`, and what git ignores, are
+ * left out at any depth.
  *
- * A link could lead to any file of the machine, so the only ones that are followed are those of
- * `sync` and of Kubernetes' volumes (deliver/target_dir.h). Anything else that is no readable file
- * or directory fails the whole reading, because its key would otherwise be deleted.
+ * A link is followed only to something that would be stored anyway. The links of `sync` and of
+ * Kubernetes' volumes are all read in one version (deliver/target_dir.h). Anything else that is no
+ * readable file or directory fails the whole reading, because its key would otherwise be deleted.
  *
  * Thread: main only.
  */

@@ -129,6 +129,16 @@ static void mark_excess(struct variable *all, size_t count, size_t space_bytes)
     }
 }
 
+/* Editors end a file of one line with a newline, which is no part of a host name or a password. */
+static struct cs_view without_line_end(struct cs_view value)
+{
+    if (value.bytes > 0 &&
+        memchr(value.data, '\n', value.bytes) == value.data + value.bytes - 1) {
+        value.bytes -= value.bytes > 1 && value.data[value.bytes - 2] == '\r' ? 2 : 1;
+    }
+    return value;
+}
+
 void variables_build(const struct key_set *keys,
                      const struct variable_rules *rules,
                      struct skipped *skipped,
@@ -141,6 +151,7 @@ void variables_build(const struct key_set *keys,
          key_set_take(&rest, &pair);) {
         if (pair.value.bytes > 0 || !key_set_names_folder(pair.name)) {
             struct variable *variable = &all[count++];
+            pair.value = without_line_end(pair.value);
             variable->pair = pair;
             variable->name = name_of(pair.name, rules->is_upper_case);
             variable->fault = find_fault(variable, rules);

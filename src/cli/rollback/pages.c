@@ -220,6 +220,7 @@ int undo_pages_send(struct undo_pages *pages, consens_request_t *txn, bool may_r
     (void)remote_set_options(pages->remote, txn);
     consens_future_t *future = remote_send(pages->query.client, txn);
     const struct consens_answer *answer = consens_future_get(future);
+    pages->last_code = answer->code;
     const bool is_full = answer->code == CONSENS_MEMORY_FULL ||
                          answer->code == CONSENS_DISK_FULL ||
                          answer->code == CONSENS_QUOTA_EXCEEDED;

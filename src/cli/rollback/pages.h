@@ -26,7 +26,7 @@ struct undo_pages {
     uint64_t cluster;
 
     consens_client_t *planner;   // of the query; NULL: any node
-    enum consens_code last_code; // of the latest request for a page
+    enum consens_code last_code; // of the latest request
     // The sum of undo_pages_preview(). With has_more it exceeds one transaction, and lacks changes.
     struct undo_page whole;
     struct cs_buffer changes;

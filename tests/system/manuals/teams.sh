@@ -22,7 +22,7 @@ export PATH=$work/bin:$PATH HOME=$work TZ=UTC NO_COLOR=1 CONSENS_CONFIG=$work/co
 
 commit() { git -C origin add -A && git -C origin -c user.name=Ann -c user.email=ann@example.org commit -qm "$1"; }
 git init -q -b main origin && mkdir -p origin/config/db
-echo -n db1.example.org >origin/config/db/host
+echo db1.example.org >origin/config/db/host
 echo 20 >origin/config/pool-size
 commit 'Add the configuration'
 git config --global "url.$work/origin.insteadOf" https://git.example.org/pay.git
