@@ -95,7 +95,7 @@ is 'the links between the installed manuals resolve' '' "$(find "$to/share/doc" 
 # ---- man page and completions
 share=$to/share
 is 'the man page has no fault' '' "$(mandoc -T lint "$share/man/man1/consens.1" 2>&1)"
-page=$(mandoc -T ascii "$share/man/man1/consens.1" | col -b)
+page=$(mandoc -T ascii "$share/man/man1/consens.1" | col -bx)
 bash=$share/bash-completion/completions/consens
 commands=$(bash -c '. "$1"; COMP_WORDS=(consens "") COMP_CWORD=1; _consens; echo "${COMPREPLY[@]}"' - "$bash")
 like 'bash completes commands' '(^| )get( .*)? put( |$)' "$commands"
@@ -143,7 +143,7 @@ case " $* " in
 esac
 echo "$*" >>"$CALLS"
 while [ "$1" != -o ]; do shift; done
-printf '#!/bin/sh\n' >"$2" && chmod +x "$2"
+printf '#!/bin/sh\necho "  get  a command for the man page"\n' >"$2" && chmod +x "$2"
 SH
 printf '#!/bin/sh\n[ "$1" != -r ] || touch "$3"\n' >"$work/tools/ld"
 printf '#!/bin/sh\n' >"$work/tools/objcopy"

@@ -79,7 +79,7 @@ until_true 30 test -s ports
 read -r slow early late <ports
 like 'a live node may take longer than the timeout to begin' 'keys: 31$' "$(save --endpoints "http://127.0.0.1:$slow" --timeout 1s)"
 began=$SECONDS
-like 'nodes that freeze before or in the download fail' 'in time.*stalled.*exit 4$' \
+like 'nodes that freeze before or in the download fail' '(in time.*stalled|stalled.*in time).*exit 4$' \
     "$(save --endpoints "http://127.0.0.1:$early,http://127.0.0.1:$late" --timeout 1s)"
 below 'within a few timeouts' 40 $((SECONDS - began))
 

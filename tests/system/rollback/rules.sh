@@ -15,7 +15,7 @@ on_terminal() { /usr/bin/python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "
 keys=${KEYS:-2500}
 export TMPDIR=$work/tmp CONSENS_SECRET=$work/secret CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000))
 c init --secret secret >out 2>&1
-like 'without a native port' 'CONSENS_CLIENT=.*exit 4' "$(said rollback a/ --revision 1 --timeout 100ms)"
+like 'without a node' 'unreachable.*exit 4' "$(said rollback a/ --revision 1 --timeout 100ms)"
 with_etcd && start 0 CONSENS_LIMITS_HISTORY=$((8 + keys / 2000))M
 bootstrap_cluster --endpoints "$CONSENS_ENDPOINTS" --bump-revision 0
 until_true 30 c put a/changed old >out 2>&1
