@@ -3,7 +3,7 @@
 # from the program's help, and so from the tables that its parser reads.
 set -eu
 page=$(dirname "$0")/../consens.1
-commands=$("$@" help | sed -n 's/^  \([a-z][a-z]*\)  .*/\1/p')
+commands=$("$@" help | sed -n '/^Quick start/q; s/^  \([a-z][a-z]*\) .*/\1/p')
 [ -n "$commands" ]
 
 # Keeps a line from being read as a macro or an escape.
