@@ -70,12 +70,6 @@ static void describe(const struct fetch_response *response,
     }
 }
 
-static bool is_etcd_port(const struct fetch_response *response)
-{
-    return response->status == 404 &&
-           json_is_integer(json_object_get(response->body, "code"));
-}
-
 static void ask_etcd_port(struct fetch_request *request,
                           char out_reason[HOST_ERROR_BYTES])
 {
@@ -119,7 +113,7 @@ static void ask(const struct endpoint *endpoint,
         request.key = etcdctl_find(true)->key;
         outcome = fetch_get(&request, &response, &reason);
     }
-    if (outcome == FETCH_OK && is_etcd_port(&response)) {
+    if (outcome == FETCH_OK && url_is_etcd_port(&response)) {
         ask_etcd_port(&request, out_reason);
     } else if (outcome == FETCH_OK) {
         describe(&response, out_reason);

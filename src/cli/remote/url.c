@@ -271,10 +271,10 @@ static void take_listeners(const struct endpoint *endpoint,
     (void)maybe_add_tunnel(endpoint, reached, host);
 }
 
-static bool is_etcd_port(const struct fetch_response *live)
+bool url_is_etcd_port(const struct fetch_response *response)
 {
-    return live->status == 404 &&
-           json_integer_value(json_object_get(live->body, "code")) == GRPC_NOT_FOUND;
+    return response->status == 404 &&
+           json_integer_value(json_object_get(response->body, "code")) == GRPC_NOT_FOUND;
 }
 
 /* The node's client port may take other credentials than this URL, so only the tunnel is used. */
@@ -400,7 +400,7 @@ static bool ask_with(const struct endpoint *endpoint,
     bool is_final = !has_variables || outcome == FETCH_DOWN;
     if (outcome != FETCH_OK) {
         take_failure(endpoint, address, &response, outcome, reason.text, out_host);
-    } else if (is_etcd_port(&response)) {
+    } else if (url_is_etcd_port(&response)) {
         take_etcd_port(endpoint, address, &response, request.is_https, out_host);
         is_final = true;
     } else if (is_from_etcd(request, &response)) {

@@ -48,4 +48,7 @@ void url_take_response(const struct endpoint *endpoint,
                        const struct fetch_response *response,
                        struct host *out_host);
 
+/* True if a port of etcd's API has refused a path that it does not serve. */
+bool url_is_etcd_port(const struct fetch_response *response);
+
 #endif
